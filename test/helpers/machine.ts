@@ -1,0 +1,138 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type CliOptions, type Finished, runCli } from './cli.ts';
+import { cli, plainEnvironment } from './pty.ts';
+
+/**
+ * A throw-away machine on this one, for root on Debian: its own network, host name, processes and cgroups, and a copy-on-write
+ * view of the files. Only /tmp and the project are shared. It ends with the process that made it, even a killed one.
+ */
+export type Machine = {
+  readonly name: string;
+  /** Of its first process, as the host counts. */
+  readonly pid: number;
+  /** The command line that runs `argv` inside. */
+  readonly inside: (...argv: readonly string[]) => [string, ...string[]];
+  /** Runs a program, which has to succeed; what it printed. */
+  readonly run: (...argv: readonly string[]) => Promise<string>;
+  readonly sh: (script: string) => Promise<string>;
+  /** Leaves a server running, with its output in the machine's /var/log/PROGRAM.log. */
+  readonly start: (...argv: readonly string[]) => Promise<void>;
+  /** Waits until a line of shell succeeds. */
+  readonly until: (script: string, withinS?: number) => Promise<void>;
+  /** paws-top as shipped, inside. */
+  readonly cli: (args: readonly string[], options?: CliOptions) => Promise<Finished>;
+  /** Takes what `apt-get install` takes. */
+  readonly install: (...packages: readonly string[]) => Promise<void>;
+  /** Starts dockerd, with these images of the host's. */
+  readonly dockerd: (images?: readonly string[], flags?: readonly string[]) => Promise<void>;
+  readonly end: () => Promise<void>;
+};
+
+/** A switch between the host, at PREFIX.1, and machines. Nothing leads beyond it. */
+export type Lan = {
+  readonly hostAddress: string;
+  /** Gives the machine an `eth0` with the next address from PREFIX.2 on, and returns that. */
+  readonly join: (machine: Machine) => Promise<string>;
+  readonly end: () => Promise<void>;
+};
+
+const script = join(import.meta.dirname, 'machine.sh');
+const project = join(import.meta.dirname, '../..');
+
+async function output([command = '', ...args]: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli(args, { command, timeoutMs: 900_000 });
+  if (code !== 0) throw new Error(`${command} ${args.join(' ')}: ${stdout}${stderr}`);
+  return stdout.trim();
+}
+
+/** Starts a program that says when it is ready, and lives until its input ends. */
+async function held(command: string, args: readonly string[]): Promise<[ChildProcess, () => Promise<void>]> {
+  const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'], detached: true, env: plainEnvironment() });
+  const exited = once(child, 'exit');
+  const ready = await Promise.race([once(child.stdout, 'data').then(() => true), exited.then(() => false)]);
+  if (!ready) throw new Error(`${command} ${args.join(' ')} ended at once: machines need root on Linux`);
+  const end = async (): Promise<void> => {
+    child.stdin.end();
+    await exited;
+  };
+  return [child, end];
+}
+
+export async function createMachine(name: string): Promise<Machine> {
+  const room = mkdtempSync(join(tmpdir(), `paws-machine-${name}-`));
+  chmodSync(room, 0o755);
+  const [, end] = await held('bash', [script, 'live', room, name, project]);
+  const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', room, ...argv];
+  const run: Machine['run'] = (...argv) => output(inside(...argv));
+  const machine: Machine = {
+    name,
+    pid: Number(readFileSync(join(room, 'pid'), 'utf8')),
+    inside,
+    run,
+    end,
+    sh: (text) => run('bash', '-ec', text),
+    async start(...argv) {
+      await run('sh', '-c', 'setsid --fork "$@" >>"/var/log/$(basename "$1").log" 2>&1', '-', ...argv);
+    },
+    async until(text, withinS = 120) {
+      await machine.sh(`until { ${text}; } &>/dev/null; do [ $SECONDS -lt ${withinS} ]; sleep 0.3; done`);
+    },
+    cli(args, options) {
+      const [command, ...rest] = inside(process.execPath, cli, ...args);
+      return runCli(rest, { ...options, command });
+    },
+    async install(...packages) {
+      // With the host's network, a server that its package starts would listen there.
+      const text = `printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
+        export DEBIAN_FRONTEND=noninteractive
+        get() { apt-get install -qy --no-install-recommends "$@"; }
+        get "$@" || { apt-get update -q; get "$@"; }`;
+      await output(['bash', script, 'online', room, 'sh', '-c', text, '-', ...packages]);
+    },
+    async dockerd(images = [], flags = []) {
+      // Copying layers takes a fraction of the time of `docker save` and `load`, which pack and hash them.
+      const lent = images.length > 0 && (await output(['docker', 'info', '--format', '{{.Driver}}'])) === 'overlay2';
+      if (lent) await output(['bash', script, 'lend', room, ...images]);
+      await machine.start('dockerd', ...flags);
+      await machine.until('docker version');
+      if (!lent) return loadImages(inside('docker', 'load'), images);
+      const ids = (await output(['docker', 'image', 'inspect', '--format', '{{.Id}}', ...images])).split('\n');
+      await machine.sh(images.map((image, index) => `docker tag ${ids[index]} ${image}`).join('\n'));
+    },
+  };
+  return machine;
+}
+
+/** Pipes images of the host's into a command line such as `machine.inside('podman', 'load')`. */
+export async function loadImages(loader: readonly string[], images: readonly string[]): Promise<void> {
+  if (images.length > 0) await output(['sh', '-c', `docker save ${images.join(' ')} | "$@"`, '-', ...loader]);
+}
+
+/** `prefix` is the first three numbers of a /24 that nobody else uses, as `10.201.7`. */
+export async function createLan(prefix: string): Promise<Lan> {
+  // In a namespace of its own: on the host, Docker's firewall would drop what the bridge passes on.
+  const bridge = 'ip link add name lan up type bridge; echo ready; exec cat';
+  const [{ pid }, end] = await held('unshare', ['--net', 'sh', '-ec', bridge]);
+  const inNetwork = (of: number | undefined, text: string): Promise<string> =>
+    output(['nsenter', '--target', `${of}`, '--net', 'sh', '-ec', text]);
+  let plugged = 0;
+  const plug = async (owner: number, device: string): Promise<string> => {
+    const port = ++plugged;
+    await inNetwork(pid, `ip link add name port${port} up master lan type veth peer name ${device} netns ${owner}`);
+    await inNetwork(owner, `ip address add ${prefix}.${port}/24 dev ${device}; ip link set ${device} up`);
+    return `${prefix}.${port}`;
+  };
+  return {
+    hostAddress: await plug(process.pid, `paws${pid}`),
+    join: (machine) => plug(machine.pid, 'eth0'),
+    async end() {
+      // The kernel would do it too, but later than the next test wants the subnet.
+      await output(['ip', 'link', 'delete', `paws${pid}`]);
+      await end();
+    },
+  };
+}
