@@ -94,3 +94,14 @@ RUN unpack iptables iproute2
 
 FROM runtime AS nettools
 COPY --from=nettools-files /out /
+
+# Prometheus and its exporters (observe.yaml). Last, since the classic builder makes every stage before its target ------
+FROM debian AS observe-files
+RUN unpack prometheus prometheus-postgres-exporter prometheus-redis-exporter prometheus-pgbouncer-exporter
+
+FROM runtime AS observe
+COPY --from=observe-files /out /
+COPY observe/ /etc/paws/observe/
+RUN install -d -o app -g app -m 0700 /data
+USER app
+WORKDIR /etc/paws/observe

@@ -4,7 +4,7 @@ import * as postgres from './postgres.ts';
 import * as redis from './redis.ts';
 import { settings } from './settings.ts';
 import { enrol, read } from './students.ts';
-import { startTraffic, traffic } from './traffic.ts';
+import { startTraffic, traffic, trafficMetrics } from './traffic.ts';
 
 const bodyLimit = 16 * 1024;
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
@@ -45,6 +45,10 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
   const { pathname } = new URL(request.url ?? '/', 'http://localhost');
   const at = `${request.method} ${pathname}`;
   if (at === 'GET /health') return health(response);
+  if (at === 'GET /metrics') {
+    response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(trafficMetrics());
+    return;
+  }
   if (at === 'POST /students') return send(response, 201, await enrol(await nameFrom(request)));
   if (at.startsWith('GET /students/')) {
     const id = pathname.slice('/students/'.length);

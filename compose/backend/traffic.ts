@@ -8,6 +8,15 @@ const cleanEvery = 500;
 
 export const traffic = { ok: 0, failed: 0, skipped: 0 };
 
+/** The same for Prometheus. */
+export const trafficMetrics = (): string =>
+  [
+    '# HELP backend_requests_total Requests that the application sent itself; skipped: the one before still hung.',
+    '# TYPE backend_requests_total counter',
+    ...Object.entries(traffic).map(([result, count]) => `backend_requests_total{result="${result}"} ${count}`),
+    '',
+  ].join('\n');
+
 async function step(count: number): Promise<void> {
   if (count % cleanEvery === 0) await forgetGenerated();
   const id = recent[Math.floor(Math.random() * recent.length)];

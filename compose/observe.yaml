@@ -1,0 +1,111 @@
+# What `paws-top up --observe` starts beside any profile of compose.yaml. It is a project of its own on the stack's network,
+# so it counts for no verdict, no drill breaks it, and it stays when the profile changes.
+name: ${PAWS_PROJECT:-paws}-observe
+
+x-service: &service
+  image: paws-top/observe:${PAWS_IMAGE_TAG:-latest}
+  pull_policy: never
+  init: true
+  restart: unless-stopped
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  labels: { paws-top.system: none }
+  mem_limit: 64m
+  logging:
+    driver: json-file
+    options: { max-size: 5m, max-file: "2" }
+  # The engine forgets the name of a container that does not run, and would ask the world for it.
+  extra_hosts:
+    - etcd1:${PAWS_SUBNET_PREFIX:-172.28}.1.1
+    - etcd2:${PAWS_SUBNET_PREFIX:-172.28}.1.2
+    - etcd3:${PAWS_SUBNET_PREFIX:-172.28}.1.3
+    - patroni1:${PAWS_SUBNET_PREFIX:-172.28}.2.1
+    - patroni2:${PAWS_SUBNET_PREFIX:-172.28}.2.2
+    - patroni3:${PAWS_SUBNET_PREFIX:-172.28}.2.3
+    - redis1:${PAWS_SUBNET_PREFIX:-172.28}.3.1
+    - redis2:${PAWS_SUBNET_PREFIX:-172.28}.3.2
+    - redis3:${PAWS_SUBNET_PREFIX:-172.28}.3.3
+    - sentinel1:${PAWS_SUBNET_PREFIX:-172.28}.3.11
+    - sentinel2:${PAWS_SUBNET_PREFIX:-172.28}.3.12
+    - sentinel3:${PAWS_SUBNET_PREFIX:-172.28}.3.13
+    - backend:${PAWS_SUBNET_PREFIX:-172.28}.4.1
+    - haproxy:${PAWS_SUBNET_PREFIX:-172.28}.5.1
+    - pgbouncer:${PAWS_SUBNET_PREFIX:-172.28}.5.2
+    - prometheus:${PAWS_SUBNET_PREFIX:-172.28}.6.1
+    - postgres-exporter:${PAWS_SUBNET_PREFIX:-172.28}.6.2
+    - redis-exporter:${PAWS_SUBNET_PREFIX:-172.28}.6.3
+    - pgbouncer-exporter:${PAWS_SUBNET_PREFIX:-172.28}.6.4
+    - paws-top:${PAWS_WATCHER_ADDRESS:-host-gateway}
+
+services:
+  prometheus:
+    <<: *service
+    pull_policy: missing
+    build: { context: ., target: observe, args: { BASE_IMAGE: "${PAWS_BASE_IMAGE:-debian:trixie-slim}" } }
+    command:
+      - prometheus
+      - --config.file=prometheus.yml
+      - --storage.tsdb.path=/data
+      - --storage.tsdb.retention.time=7d
+      - --storage.tsdb.retention.size=1GB
+    mem_limit: 384m
+    networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.1" } }
+    ports: ["127.0.0.1:${PAWS_PROMETHEUS_PORT:-9090}:9090"]
+    volumes: ["prometheus:/data"]
+    healthcheck: { test: [CMD, paws-health, http, "9090", /-/ready], interval: 2s, timeout: 90s, start_period: 60s }
+
+  postgres-exporter:
+    <<: *service
+    command: [prometheus-postgres-exporter, --disable-settings-metrics, --no-collector.stat_user_tables, --no-collector.statio_user_tables]
+    environment:
+      PGUSER: postgres
+      PGPASSWORD: ${PAWS_POSTGRES_PASSWORD:?run paws-top up}
+      PGSSLMODE: disable
+      PGCONNECT_TIMEOUT: "1"
+      PGAPPNAME: postgres-exporter
+    networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.2" } }
+
+  redis-exporter:
+    <<: *service
+    command: [prometheus-redis-exporter, --redis.addr=, --connection-timeout=1s, --exclude-latency-histogram-metrics]
+    environment:
+      REDIS_PASSWORD: ${PAWS_REDIS_PASSWORD:?run paws-top up}
+    networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.3" } }
+
+  pgbouncer-exporter:
+    <<: *service
+    command: [./start-pgbouncer-exporter]
+    environment:
+      PGPASSWORD: ${PAWS_POSTGRES_PASSWORD:?run paws-top up}
+    networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.4" } }
+
+  grafana:
+    <<: *service
+    image: ${PAWS_GRAFANA_IMAGE:-none}
+    profiles: [grafana]
+    mem_limit: 512m
+    environment:
+      # Whoever reaches the port may look, and nobody can log in.
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_AUTH_DISABLE_LOGIN_FORM: "true"
+      GF_AUTH_BASIC_ENABLED: "false"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/paws/dashboards/overview.json
+      # It calls nobody.
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
+      GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
+      GF_PLUGINS_PUBLIC_KEY_RETRIEVAL_DISABLED: "true"
+      GF_NEWS_NEWS_FEED_ENABLED: "false"
+    networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.6.5" } }
+    ports: ["127.0.0.1:${PAWS_GRAFANA_PORT:-3000}:3000"]
+    volumes:
+      - ./grafana/provisioning/datasources:/etc/grafana/provisioning/datasources:ro
+      - ./grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro
+      - ./grafana/dashboards:/etc/paws/dashboards:ro
+
+networks:
+  paws: { name: "${PAWS_PROJECT:-paws}", external: true }
+
+volumes:
+  prometheus:
