@@ -45,7 +45,7 @@ function beginningOf({ cause, sign, system }: Incident): string {
 const missing = (system: Part): string => (takesWrites(system) ? 'redundant' : 'ok');
 
 /** `850 ms`, `20.6 s`, `31 s`, `4 min 5 s`, `2 h 10 min`. */
-function span(ms: number): string {
+export function span(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   const seconds = Math.round(ms / 100) / 10;
   if (seconds < 60) return `${seconds} s`;

@@ -2,7 +2,7 @@ import { clean, cut, widthOf, wrap } from './text.ts';
 import type { Style, Theme } from './theme.ts';
 
 /** A piece of a line with its meaning. Lines are made of spans, so that widths are counted without escape codes. */
-export type Span = { readonly text: string; readonly style: Style };
+export type Span = { readonly text: string; readonly style: Style; readonly link?: string };
 export type Spans = readonly Span[];
 
 export const span = (text: string, style: Style = 'plain'): Span => ({ text, style });
@@ -31,7 +31,7 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
   // Neighbours of one style are painted together: every escape code is one more thing for Ink to take apart.
   let run = '';
   let runStyle: Style = 'plain';
-  for (const { text, style } of spans) {
+  for (const { text, style, link } of spans) {
     if (left <= 0) break;
     const fitted = cut(text, left);
     left -= widthOf(fitted);
@@ -40,7 +40,7 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
       run = '';
       runStyle = style;
     }
-    run += fitted;
+    run += link === undefined ? fitted : theme.link(fitted, link);
     if (fitted !== text) break;
   }
   return line + (run === '' ? '' : theme.paint[runStyle](run)) + ' '.repeat(Math.max(0, left));
@@ -48,7 +48,8 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
 
 /** The same without its styles, inverted: the row of the selection. */
 export function paintPicked(spans: Spans, columns: number, theme: Theme): string {
-  return theme.paint.picked(paintLine([span(spans.map(({ text }) => text).join(''))], columns, theme));
+  const whole = { ...spans.find(({ link }) => link !== undefined), ...span(spans.map(({ text }) => text).join('')) };
+  return theme.paint.picked(paintLine([whole], columns, theme));
 }
 
 /** A left and a right part of one line; where both don't fit, the right one is left out. */

@@ -16,6 +16,8 @@ export type Theme = {
   readonly paint: Readonly<Record<Style, (text: string) => string>>;
   /** A text in the style that its writer asked for, by parameters of SGR (`1;31`); without colours plain. */
   readonly sgr: (text: string, codes: string) => string;
+  /** A text that opens a URL (OSC 8); plain on the Linux console, which may print the URL. */
+  readonly link: (text: string, url: string) => string;
   /** The last thing done to a line: Unicode as it is, or in ASCII of the same width. */
   readonly encode: (line: string) => string;
 };
@@ -55,7 +57,8 @@ export function themeFor(env: Readonly<Record<string, string | undefined>>): The
     }),
   ) as Record<Style, (text: string) => string>;
   const sgr = colored ? (text: string, codes: string) => `\x1b[${codes}m${text}\x1b[0m` : (text: string) => text;
-  return { ascii, braille: !ascii && env.TERM !== 'linux', paint, sgr, encode: ascii ? inAscii : (line) => line };
+  const link: Theme['link'] = (text, url) => (env.TERM === 'linux' ? text : `\x1b]8;;${url}\x07${text}\x1b]8;;\x07`);
+  return { ascii, braille: !ascii && env.TERM !== 'linux', paint, sgr, link, encode: ascii ? inAscii : (line) => line };
 }
 
 const substitutes: Record<string, string> = Object.fromEntries(

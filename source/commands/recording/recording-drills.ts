@@ -1,4 +1,5 @@
 import { readReportsSince } from '../../drills/report/history.ts';
+import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 const lookEveryMs = 5_000;
 
@@ -7,7 +8,7 @@ const lookEveryMs = 5_000;
  * which are looked at now and then, and once more in the end. `project`: empty while none is known.
  */
 export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string) {
-  return (tell: (report: unknown) => void): { close(): Promise<void> } => {
+  return (tell: (report: DrillReport) => void): { close(): Promise<void> } => {
     const since = Date.now();
     const told = new Set<string>();
     let looking: Promise<void> = Promise.resolve();

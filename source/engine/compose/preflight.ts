@@ -44,7 +44,12 @@ export async function preflight(facts: Preflight): Promise<readonly Finding[]> {
   ];
 }
 
-async function portFindings({ project, services, containers, local }: Preflight): Promise<Finding[]> {
+export async function portFindings({
+  project,
+  services,
+  containers,
+  local,
+}: Pick<Preflight, 'project' | 'services' | 'containers' | 'local'>): Promise<Finding[]> {
   const ours = containers.filter(({ container }) => container.project === project.name);
   const others = containers.filter(({ container }) => container.project !== project.name);
   const wanted = services.flatMap((service) => service.ports.map((port) => ({ ...port, service: service.name })));
