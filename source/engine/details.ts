@@ -11,6 +11,7 @@ export type RawInspect = Partial<{
   Path: string | null;
   Args: readonly string[] | null;
   RestartCount: number | null;
+  HostnamePath: string;
   State: Partial<{
     Status: string;
     Pid: number;
@@ -30,13 +31,18 @@ export type RawInspect = Partial<{
     Labels: Readonly<Record<string, string>> | null;
     StopTimeout: number | null;
     Tty: boolean;
+    Healthcheck: { Interval?: number } | null;
     ExposedPorts: Readonly<Record<string, unknown>> | null;
   }> | null;
   HostConfig: Partial<{ Memory: number; PortBindings: RawPorts; NetworkMode: string }> | null;
   NetworkSettings: Partial<{ Ports: RawPorts; Networks: Readonly<Record<string, RawNetwork | null>> | null }> | null;
   Mounts: readonly { Destination?: string; Type?: string; Name?: string }[] | null;
 }>;
-type RawHealth = { readonly Status?: string; readonly FailingStreak?: number };
+type RawHealth = {
+  readonly Status?: string;
+  readonly FailingStreak?: number;
+  readonly Log?: readonly { readonly Start?: string }[] | null;
+};
 type RawPorts = Readonly<Record<string, readonly { HostIp?: string; HostPort?: string }[] | null>> | null;
 type RawNetwork = Partial<{
   IPAddress: string;
@@ -63,7 +69,7 @@ export function toDetails(raw: RawInspect): ContainerDetails {
       image: raw.Config?.Image || (raw.Image ?? ''),
       state,
       // Nobody checks who does not run.
-      health: state === 'running' ? toHealth(raw.State?.Health ?? raw.State?.Healthcheck ?? {}) : 'none',
+      health: state === 'running' && !isUnchecked(raw) ? toHealth(healthOf(raw)) : 'none',
       restarts: raw.RestartCount ?? 0,
       exitCode: state === 'exited' || state === 'dead' || state === 'restarting' ? (raw.State?.ExitCode ?? null) : null,
       startedAt: alive ? toTime(raw.State?.StartedAt) : null,
@@ -119,6 +125,24 @@ function toState(status: string): ContainerState {
     dead: 'dead',
   };
   return known[status.toLowerCase()] ?? 'dead';
+}
+
+/** Podman's answer imitates Docker's, but for where it keeps a container's files (seen with 4.3 and 5.4). */
+export const isPodmans = (raw: RawInspect): boolean => raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
+
+const healthOf = (raw: RawInspect): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
+
+/** A first check that has no result so long after it was due is taken for one that nobody runs. */
+const overdueMs = 10_000;
+
+/** Podman leaves health checks to systemd's timers. Without systemd none runs, and containers are `starting` for ever. */
+function isUnchecked(raw: RawInspect): boolean {
+  const { Status, Log } = healthOf(raw);
+  if (!isPodmans(raw) || Status !== 'starting') return false;
+  const startedAt = toTime(raw.State?.StartedAt) ?? 0;
+  const dueAt = startedAt + (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6;
+  // 4.3 keeps the results from before a restart.
+  return Date.now() > dueAt + overdueMs && (toTime(Log?.at(-1)?.Start) ?? 0) < startedAt;
 }
 
 /** Docker calls unhealthy whom it has stopped checking, as in a pause, until the next check (moby container/health.go, CloseMonitorChannel). */

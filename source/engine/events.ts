@@ -28,6 +28,8 @@ export const watchedActions = [
 type RawEvent = Partial<{
   Type: string;
   Action: string;
+  /** Of Podman only. */
+  HealthStatus: string;
   Actor: Partial<{ ID: string; Attributes: Record<string, string> | null }> | null;
   time: number;
   timeNano: number;
@@ -47,12 +49,14 @@ export function toEvent(line: string, nameOf: (id: string) => string): EngineEve
   const attributes = withExitCode(raw?.Actor?.Attributes ?? {});
   const at = raw?.timeNano ? raw.timeNano / 1e6 : (raw?.time ?? 0) * 1000;
   if (raw?.Type === 'network' && (raw.Action === 'connect' || raw.Action === 'disconnect')) {
-    const containerId = attributes.container ?? '';
+    const told = 'podId' in attributes ? podmanNetwork(raw.Actor?.ID ?? '', attributes.network) : attributes;
+    const containerId = told.container ?? '';
     if (containerId === '') return null;
-    return { containerId, name: nameOf(containerId), project: null, action: `network-${raw.Action}`, at, attributes };
+    const action = `network-${raw.Action}`;
+    return { containerId, name: nameOf(containerId), project: null, action, at, attributes: told };
   }
   const containerId = raw?.Actor?.ID ?? '';
-  const action = toAction(raw?.Action ?? '', attributes);
+  const action = toAction(raw?.Action ?? '', raw?.HealthStatus ?? attributes.health_status ?? '');
   if (raw?.Type !== 'container' || containerId === '' || action === null) return null;
   return {
     containerId,
@@ -64,15 +68,19 @@ export function toEvent(line: string, nameOf: (id: string) => string): EngineEve
   };
 }
 
+/** Docker's actor is the network, Podman's the container; 4.3 does not name the network at all. */
+const podmanNetwork = (container: string, name: string | undefined): Readonly<Record<string, string>> =>
+  name === undefined ? { container } : { container, name };
+
 /** Older Podman calls it `containerExitCode` (podman issues 12628 and 19124). */
 const withExitCode = ({ containerExitCode, ...attributes }: Readonly<Record<string, string>>) =>
   containerExitCode === undefined ? attributes : { exitCode: containerExitCode, ...attributes };
 
-/** Podman says `died`, `remove`, and puts the health into an attribute. */
-function toAction(action: string, attributes: Record<string, string>): string | null {
+/** Podman says `died`, `remove`, and tells the health apart from the action. */
+function toAction(action: string, health: string): string | null {
   if (action === 'died') return 'die';
   if (action === 'remove') return 'destroy';
-  if (action === 'health_status') return `health_status: ${attributes.health_status ?? ''}`.trimEnd();
+  if (action === 'health_status') return `health_status: ${health}`.trimEnd();
   const word = action.split(':', 1)[0] ?? '';
   return (watchedActions as readonly string[]).includes(word) ? action : null;
 }

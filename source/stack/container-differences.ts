@@ -77,7 +77,7 @@ const unnamed = /^(bridge|default|podman)$/;
 
 /** Whether a container was made for that network: the first of them the engine tells, and Compose calls all by their project. */
 function isOwn({ project, network }: Box, name: string | undefined): boolean {
-  if (name === undefined || network === undefined || name === network) return true;
+  if (name === undefined || network === undefined || name === network || name === project) return true;
   return (unnamed.test(network) && unnamed.test(name)) || (project != null && name.startsWith(`${project}_`));
 }
 

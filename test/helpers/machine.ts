@@ -27,6 +27,8 @@ export type Machine = {
   readonly cli: (args: readonly string[], options?: CliOptions) => Promise<Finished>;
   /** Takes what `apt-get install` takes. */
   readonly install: (...packages: readonly string[]) => Promise<void>;
+  /** Gives it a way out through the host, so that images can be built in it. */
+  readonly uplink: () => Promise<void>;
   /** Starts dockerd, with these images of the host's. */
   readonly dockerd: (images?: readonly string[], flags?: readonly string[]) => Promise<void>;
   readonly end: () => Promise<void>;
@@ -92,6 +94,13 @@ export async function createMachine(name: string): Promise<Machine> {
         get() { apt-get install -qy --no-install-recommends "$@"; }
         get "$@" || { apt-get update -q; get "$@"; }`;
       await output(['bash', script, 'online', room, 'sh', '-c', text, '-', ...packages]);
+    },
+    async uplink() {
+      await machine.install('slirp4netns');
+      const slirp =
+        'setsid --fork slirp4netns --configure --mtu 65520 --cidr 10.0.9.0/24 --disable-host-loopback 1 uplink';
+      await output(['bash', script, 'online', room, 'sh', '-c', `${slirp} >/dev/null 2>&1`]);
+      await machine.until('ip route | grep default');
     },
     async dockerd(images = [], flags = []) {
       // Copying layers takes a fraction of the time of `docker save` and `load`, which pack and hash them.

@@ -16,6 +16,9 @@ export type ImageState = {
   readonly state: 'current' | 'stale' | 'missing';
 };
 
+/** Podman has no BuildKit: Compose would pull an image of it, which in turn does not see the local base image. */
+export const classicBuilder = { DOCKER_BUILDKIT: '0' } as const;
+
 /** How the images that a profile needs stand against the files they are built from. */
 export async function imageStates(options: {
   readonly project: ComposeProject;
@@ -69,7 +72,7 @@ export async function buildImages(options: {
   const log: string[] = [];
   const result = await options.compose(['--file', '-', 'build', ...images.map(({ service }) => service)], {
     input: ['services:', ...changes, ''].join('\n'),
-    env: { PAWS_BASE_IMAGE: options.baseImage },
+    env: { PAWS_BASE_IMAGE: options.baseImage, ...(options.atOnce ? {} : classicBuilder) },
     signal: options.signal,
     onLine: (line) => {
       log.push(line);
