@@ -33,8 +33,8 @@ async function main(argv: readonly string[]): Promise<number> {
     await write(process.stdout, `${said.text}\n`);
     return exit.done;
   }
-  const { command, words, flags } = said;
-  if (flags.host !== undefined && flags.config === undefined) await checkHost(flags.host);
+  const { command, words } = said;
+  const flags = await (await import('./commands/hosts.ts')).withHosts(said.flags, command, env);
   const left = command === 'heal' ? [] : await leftBehind(flags, command !== null || !screenful);
   if (command === null) return screenful ? screen(flags, left) : report(flags, []);
   const runs: Readonly<Record<string, (flags: Flags, words: readonly string[]) => Promise<number>>> = {
@@ -258,12 +258,6 @@ function colored(stream: NodeJS.WriteStream, flags: Flags): boolean {
 function version(): string {
   const found: unknown = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
   return (found as { version: string }).version;
-}
-
-/** An address that is none would otherwise be tried for ever. Throws `usage`. */
-async function checkHost(host: string): Promise<void> {
-  const { candidates } = await import('./engine/address.ts');
-  candidates(host, { env, home: '/', uid: null, read: () => null });
 }
 
 /** Resolves when the text is out, or nobody reads any more. */

@@ -1,4 +1,5 @@
 import { StackError, toProblem } from '../base/errors.ts';
+import { withoutHost } from '../base/topology.ts';
 import type { Run, RunInteractive } from '../engine/run.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
@@ -16,9 +17,8 @@ export type ConsoleMeans = {
     readonly access: readonly Access[];
     readonly containers: readonly ContainerDetails[];
   }>;
-  /** `docker` or `podman`, told which engine. */
-  readonly cli: Run;
-  readonly interactive: RunInteractive;
+  /** `docker` or `podman`, told of the engine that has this container. */
+  readonly toolsFor: (containerId: string) => { readonly cli: Run; readonly interactive: RunInteractive };
 };
 
 /** Consoles in containers, by the engine's own command line, which knows all about terminals. */
@@ -29,9 +29,10 @@ export function createConsoles(open: () => Promise<ConsoleMeans>): Consoles {
         throw new StackError('precondition', `${subject.name} has no container of its own; select one, or a member`);
       }
       const ground = await open();
-      const [{ access, containers }] = await Promise.all([ground.survey(), checkCli(ground.cli)]);
+      const { access, containers } = await ground.survey();
       const details = containers.find(({ container }) => container.name === subject.container);
       const running = runningOf(subject.name, details);
+      await checkCli(ground.toolsFor(running.container.id).cli);
       const command = await commandFor(kind, subject, {
         details: running,
         access,
@@ -130,7 +131,7 @@ async function programsIn(
 const noSuchProgram = 126;
 
 function consoleOf(
-  { engine, interactive }: ConsoleMeans,
+  { engine, toolsFor }: ConsoleMeans,
   name: string,
   details: ContainerDetails,
   command: ConsoleCommand,
@@ -166,7 +167,8 @@ function consoleOf(
     async run(signal) {
       const startedAt = performance.now();
       try {
-        const { exitCode } = await interactive(execArgv(details.container.name, command), { env: command.env, signal });
+        const argv = execArgv(withoutHost(details.container.name), command);
+        const { exitCode } = await toolsFor(id).interactive(argv, { env: command.env, signal });
         return signal.aborted ? { said: null, unread: false } : await end(exitCode, performance.now() - startedAt);
       } catch (error) {
         return { said: `${title} ended: ${toProblem(error).message}`, unread: true };

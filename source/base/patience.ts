@@ -7,17 +7,31 @@ const crowded = 6;
 const most = 5;
 const lookEveryMs = 500;
 
-/** Who wants a processor; tests of what hangs have a machine of their own. */
-export const machine = { running: runnable };
+/** A login to Postgres takes some seven round trips, and its question one: each so many ms of them is another usual deadline. */
+const roundTripStepMs = 125;
+/** The last few of each engine elsewhere: the shortest is the line's, the others were also the engine's. */
+const roundTrips = new Map<string, readonly number[]>();
+
+export function noteRoundTrip(address: string, ms: number): void {
+  roundTrips.set(address, [...(roundTrips.get(address) ?? []).slice(-2), ms]);
+}
+
+const farthest = (): number => Math.max(0, ...[...roundTrips.values()].map((trips) => Math.min(...trips)));
+
+/** How many times as long as here an answer may take from where the engine is. */
+export const distance = (): number => Math.min(2 * most, 1 + machine.roundTripMs() / roundTripStepMs);
+
+/** Who wants a processor, and how far away engines are; tests of what hangs have a machine of their own. */
+export const machine = { running: runnable, roundTripMs: farthest };
 
 let looked = { at: Number.NEGATIVE_INFINITY, patience: 1 };
 
-/** How many times as long as usual an answer may take now: where many want the processor, all that is well is late. */
+/** How many times as long as usual an answer may take now: where many want the processor, or from far away, all that is well is late. */
 export function patience(): number {
   const now = performance.now();
   if (now - looked.at > lookEveryMs)
     looked = { at: now, patience: patienceFor(machine.running(), availableParallelism()) };
-  return looked.patience;
+  return looked.patience + distance() - 1;
 }
 
 export const patienceFor = (running: number, processors: number): number =>

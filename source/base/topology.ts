@@ -42,7 +42,17 @@ export type Container = {
   readonly memoryLimitBytes: number | null;
   /** The network that it was made for, which Podman calls `bridge`; or `host`, `none`, `container:ID`; absent where the engine does not say. */
   readonly network?: string;
+  /** The machine that it is on, where there are several. */
+  readonly host?: string;
 };
+
+/** Each host may have an `etcd`. No engine takes an `@` in a name. */
+export const atHost = (name: string, host: string): string => `${name}@${host}`;
+/** Its service, with the host that its name has; null outside of Compose. */
+export const serviceAt = ({ service, name }: Pick<Container, 'service' | 'name'>): string | null =>
+  service === null ? null : service + name.slice(withoutHost(name).length);
+/** What its own engine calls it. */
+export const withoutHost = (name: string): string => name.replace(/@.*/, '');
 
 /** One process of a cluster: an etcd node, a Patroni node with its Postgres, a Redis, a Sentinel. */
 export type Member = {
@@ -67,8 +77,11 @@ export type Topology = {
   readonly members: readonly Member[];
 };
 
-/** How a member is reached: its published port, its container's address, or through an exec in the container. */
-export type Via = 'published' | 'address' | 'exec';
+/** How a member is reached: its published port, its container's address, either of them over ssh, or an exec in the container. */
+export type Via = 'published' | 'address' | 'ssh' | 'exec';
+
+/** A listener of ours, which is no better than our line to the engine. */
+export const isTunnel = (via: Via | null | undefined): boolean => via === 'ssh' || via === 'exec';
 
 /** Natural order, so that etcd10 comes after etcd9. */
 export const byName = (a: { readonly name: string }, b: { readonly name: string }): number =>

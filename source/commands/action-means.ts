@@ -33,7 +33,7 @@ export async function openActionMeans(
   const { host, env, project, cluster, openWatch, program } = options;
   const engine = await connectEngine({ host, env });
   const watch = await openWatch();
-  const { cli, run } = engineTools(engine.address, { host, env });
+  const { cli, run } = engineTools(engine, { env });
   const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
 
   const means: ActionMeans = {

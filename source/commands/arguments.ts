@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import meow from 'meow';
 import { StackError } from '../base/errors.ts';
-import { listedAddress } from '../engine/address.ts';
+import { joinHosts, listedAddress } from '../engine/address.ts';
 import { commandOf, commands } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { flagText, kebab } from './flag-line.ts';
@@ -55,10 +55,11 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   if (flags.notify !== undefined && notify === undefined) {
     throw new StackError('usage', `--notify takes ${notices.join(', ')}`);
   }
-  if (flags.config !== undefined && flags.host !== undefined) {
+  const named = flags.host?.length ? joinHosts(flags.host) : undefined;
+  if (flags.config !== undefined && named !== undefined) {
     throw new StackError('usage', '--config names members that no engine is needed for; leave --host out');
   }
-  const host = flags.config === undefined ? flags.host : listedAddress(resolve(flags.config));
+  const host = flags.config === undefined ? named : listedAddress(resolve(flags.config));
   const { app = [] } = flags;
   return {
     command,
@@ -108,6 +109,10 @@ function joinValues(argv: readonly string[]): readonly string[] {
   return joined;
 }
 
+const repeatable = new Set(
+  Object.entries(flagTable).flatMap(([name, words]) => ('isMultiple' in words ? `--${kebab(name)}` : [])),
+);
+
 /** meow throws an error of its own. */
 function checkTwice(argv: readonly string[]): void {
   const seen = new Set<string>();
@@ -115,7 +120,8 @@ function checkTwice(argv: readonly string[]): void {
     if (word === '--') return;
     const name = /^--[^=]+/.exec(word)?.[0].replace(/^--no-/, '--');
     if (name === undefined) continue;
-    if (seen.has(name) && name !== '--app') throw new StackError('usage', `${name} is given twice; once is enough`);
+    if (seen.has(name) && !repeatable.has(name))
+      throw new StackError('usage', `${name} is given twice; once is enough`);
     seen.add(name);
   }
 }

@@ -12,11 +12,9 @@ export async function openConsoleMeans(options: {
 }): Promise<ConsoleMeans> {
   const { host, env, project } = options;
   const engine = await connectEngine({ host, env });
-  const { cli, interactive } = engineTools(engine.address, { host, env });
   return {
     engine,
-    cli,
-    interactive,
+    toolsFor: (id) => engineTools(engine.hosts?.of(id) ?? engine, { env }),
     async survey() {
       const containers = await engine.list();
       const { access } = await survey(engine, containers, { project: project() });

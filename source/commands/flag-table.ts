@@ -38,7 +38,12 @@ export const flagTable = {
     does: 'members by their addresses, without a container engine',
     fill: 'file',
   },
-  host: { type: 'string', value: 'URL', does: 'the engine; else DOCKER_HOST, the current context, the usual sockets' },
+  host: {
+    type: 'string',
+    isMultiple: true,
+    value: 'URL',
+    does: 'the engine, also ssh://, or several; else DOCKER_HOST, context, sockets',
+  },
   composeFile: { type: 'string', value: 'FILE', does: 'a stack of your own for up and down', fill: 'file' },
   interval: { type: 'number', default: 1_000, value: 'MS', does: 'how often members are asked' },
   readOnly: { type: 'boolean', default: false, does: 'no key and no command changes anything' },

@@ -1,4 +1,5 @@
-import { createMonitor, type MonitorOptions } from '../monitor/monitor.ts';
+import { createMonitor } from '../monitor/monitor.ts';
+import type { MonitorOptions } from '../monitor/options.ts';
 import type { Monitor } from '../monitor/types.ts';
 import type { Flags } from './flags.ts';
 

@@ -63,7 +63,7 @@ async function readAll(engine: Engine, means: FactsMeans): Promise<Read> {
     unread.push(`the compose file: ${toProblem(error).message}`);
     return null;
   });
-  const tools = engineTools(engine.address, means);
+  const tools = engineTools(engine, means);
   const [surroundings, system] = await Promise.all([
     readEngineFacts({ engine, ...tools, env: means.env, profile: topology.profile, all, containers, project }),
     readStackFacts({ engine, access, details: containers }),

@@ -3,14 +3,15 @@ import { isNetworkFault } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, Seen } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { catalogue, expected } from './catalogue.ts';
+import { cutsAcrossHosts, hostCuts } from './host-cut.ts';
 import { membersOf, toldBy } from './measured.ts';
 import { requestCalled } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';
 
 /** Drills that can be done to this stack at all: it has the systems they break and watch. */
-export function drillsFor({ snapshot }: Seen): readonly Drill[] {
-  const has = (system: string | null) => system === null || membersOf(snapshot, system).length > 0;
-  return catalogue.filter((drill) =>
+export function drillsFor(seen: Seen): readonly Drill[] {
+  const has = (system: string | null) => system === null || membersOf(seen.snapshot, system).length > 0;
+  return [...catalogue.filter((drill) => !cutsAcrossHosts(drill, seen)), ...hostCuts(seen)].filter((drill) =>
     drill.breaks.every(({ fault, target }) => {
       const system = typeof target === 'string' ? roleOf(target).system : null;
       const asked = requestCalled(fault.kind)?.system ?? null;
@@ -26,6 +27,8 @@ export function drillsFor({ snapshot }: Seen): readonly Drill[] {
 export function findDrill(word: string, seen: Seen): Drill {
   const [id, name] = word.split(':', 2);
   const drills = drillsFor(seen);
+  const whole = drills.find((one) => one.id === word);
+  if (whole !== undefined) return whole;
   const drill = drills.find((one) => one.id === id) ?? catalogue.find((one) => one.id === id);
   if (drill === undefined) {
     throw new StackError('usage', `no drill is called "${word}"; there are ${drills.map((one) => one.id).join(', ')}`);

@@ -32,12 +32,7 @@ export async function readFacts(ground: Ground, journal: Journal, before: Facts)
   return {
     ...Object.assign({}, ...told),
     netem: before.netem,
-    remote:
-      engine.listed !== undefined
-        ? engine.listed.stack
-        : engine.local
-          ? null
-          : (URL.parse(engine.address.replace(/^tcp:/, 'http:'))?.hostname ?? engine.address),
+    remote: engine.local ? null : engine.machine.name,
     journal: entries.filter((_, index) => left[index]),
     running: living === undefined ? null : { pid: living.owner.pid, drill: living.drill },
   };

@@ -1,5 +1,6 @@
 import type { Drill, Expectation, Facts, Measured, Seen } from '../systems/kit/drills/types.ts';
 import { breakables } from './breakables.ts';
+import { hostCuts } from './host-cut.ts';
 import { behind, measuredSystems, membersOf } from './measured.ts';
 
 /**
@@ -7,7 +8,8 @@ import { behind, measuredSystems, membersOf } from './measured.ts';
  * is fitted changes nothing.
  */
 export function fitted(drill: Drill, seen: Seen, facts: Facts): Drill {
-  let changed = drill;
+  // Who leads on a host changes from one run to the next.
+  let changed = hostCuts(seen).find(({ id }) => id === drill.id) ?? drill;
   for (const { adapt } of breakables.values()) changed = adapt?.(changed, seen, facts) ?? changed;
   const expects: Record<Measured, Expectation> = {};
   for (const system of measuredSystems()) {

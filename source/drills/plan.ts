@@ -23,8 +23,16 @@ export function planDrill(drill: Drill, seen: Seen, facts: Facts): DrillPlan {
     predictions: predict(fit, breaks, seen, facts),
     tolerance: Object.fromEntries(tolerance),
     missing: missingFor(fit, breaks, seen, facts),
-    confirm: facts.remote ?? nameOf(fit, breaks),
+    confirm: facts.remote === null ? nameOf(fit, breaks) : hostsOf(breaks, seen) || facts.remote,
   };
+}
+
+/** Of several hosts, those where something breaks. */
+function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: Seen): string {
+  const broken = new Set(breaks.flatMap(({ targets }) => targets.map(({ container }) => container)));
+  return [...new Set(snapshot.containers.flatMap(({ name, host }) => (broken.has(name) ? (host ?? []) : [])))].join(
+    ',',
+  );
 }
 
 /** The only target's name; the drill's id when there are several, or none yet. */

@@ -5,6 +5,7 @@ import { takesAway } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillPlan, Facts, Seen } from '../systems/kit/drills/types.ts';
 import { systemCalled, systems, systemTitle } from '../systems/systems.ts';
 import { breakables } from './breakables.ts';
+import { cutsAcrossHosts } from './host-cut.ts';
 import { membersOf, neededBy, partOf } from './measured.ts';
 import { requestCalled } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';
@@ -27,6 +28,7 @@ export function missingFor(drill: Drill, breaks: DrillPlan['breaks'], seen: Seen
     ...breaks.flatMap(({ fault, targets }) => targets.flatMap((target) => stopped(target, fault.kind, seen))),
     ...tolerated(drill, breaks, seen),
     ...netem(drill, facts),
+    ...(cutsAcrossHosts(drill, seen) ? ['on several hosts a partition takes a whole host: use host-cut:HOST'] : []),
   ];
   return [...new Set(said)];
 }

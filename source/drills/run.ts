@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { App } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
+import { distance } from '../base/patience.ts';
 import { keepingIn, stateDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
 import { deadlineMs, holdDownMs } from '../systems/kit/drills/durations.ts';
@@ -234,7 +235,7 @@ async function openLedgers(
   opened: Opened,
 ): Promise<readonly Ledger[]> {
   const systems = measuredSystems().filter((system) => plan.drill.expects[system] !== undefined);
-  const options = { ...given, deadlineMs: attemptDeadlineMs, most: mostAttempts };
+  const options = { ...given, deadlineMs: Math.round(attemptDeadlineMs * distance()), most: mostAttempts };
   for (const system of systems) {
     const through = behind(system) !== system;
     const ledger = await (through ? openLedgerThrough(system, options) : openLedger(system, options));

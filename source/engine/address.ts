@@ -8,9 +8,35 @@ export const listedAddress = (path: string): string => `${listed}${path}`;
 export const listedPath = (address: string | null): string | null =>
   address?.startsWith(listed) ? address.slice(listed.length) : null;
 
+export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
+
+/** Several engines where the address of one stands, as in the journal. */
+export function joinHosts(hosts: readonly string[]): string {
+  const withScheme = (host: string) =>
+    host.includes('://') ? host : `${host.startsWith('/') ? 'unix' : 'tcp'}://${host}`;
+  return hosts.length === 1 ? hosts.join('') : [...new Set(hosts.map((host) => withScheme(host.trim())))].join(',');
+}
+export const hostsIn = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
+
+/** The machine that an address names; null for a socket. */
+export const hostIn = (address: string): string | null =>
+  /^(unix|npipe):/.test(address) ? null : URL.parse(address)?.hostname.replace(/^\[|\]$/g, '') || null;
+
+/** `ssh://[user@]host[:port][/socket]` as ssh takes it. @throws StackError `usage` */
+export function sshTarget(address: string): { login: readonly string[]; host: string; socket: string | null } {
+  const form = /^ssh:\/\/(?:(\w[\w.@+-]*)@)?(?:(\w[\w.-]*)|\[([\da-fA-F:.]+)\])(?::(\d{1,5}))?(\/[^:\n]*)?$/;
+  const [whole, user, name, ipv6 = '', port, path = '/'] = form.exec(address.replaceAll('%40', '@')) ?? [];
+  // Not repeated: it may hold a password.
+  if (whole === undefined || Number(port) > 65_535) {
+    throw new StackError('usage', 'an engine over ssh is ssh://[user@]host[:port][/socket], without a password');
+  }
+  const login = [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', port])];
+  return { login, host: name ?? ipv6, socket: path === '/' ? null : path };
+}
+
 /** One place where an engine may answer, and who named it. */
 export type Candidate = {
-  /** `unix:///var/run/docker.sock`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
+  /** `unix:///var/run/docker.sock`, `ssh://ann@host`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
   readonly address: string;
   /** `--host`, `DOCKER_HOST`, `context NAME`, `usual place`. */
   readonly source: string;
@@ -68,6 +94,8 @@ function usualPlaces(env: Surroundings['env'], home: string, uid: number | null)
     join(home, '.docker', 'run', 'docker.sock'),
     ...(runtime === null ? [] : [join(runtime, 'docker.sock'), join(runtime, 'podman', 'podman.sock')]),
     '/run/podman/podman.sock',
+    // A Podman machine on macOS, whose TMPDIR is each user's own.
+    ...(env.TMPDIR?.includes('/var/folders/') ? [join(env.TMPDIR, 'podman', 'podman-machine-default-api.sock')] : []),
   ];
   return [...new Set(sockets)].map((path) => ({
     address: `unix://${path}`,
@@ -76,23 +104,20 @@ function usualPlaces(env: Surroundings['env'], home: string, uid: number | null)
   }));
 }
 
-/** Checks an address and brings it into one form. Throws `usage` when it is none, or of a kind that is not supported. */
+/** Checks an address and brings it into one form. Throws `usage` when it is none. */
 function normalize(text: string, wantsTls: boolean): string {
   const value = text.trim();
   if (/^(unix|npipe):\/\/./.test(value)) return value;
   if (value.startsWith('/')) return `unix://${value}`;
   if (value.startsWith('ssh://')) {
-    const target = value.slice('ssh://'.length);
-    throw new StackError(
-      'usage',
-      `ssh:// engines are not supported; forward the socket and name that: "ssh -nNT -L /tmp/engine.sock:/var/run/docker.sock ${target}" and --host unix:///tmp/engine.sock`,
-    );
+    sshTarget(value);
+    return value;
   }
   const url = URL.parse(value.includes('://') ? value : `tcp://${value}`);
   if (url === null || url.hostname === '' || !['tcp:', 'http:', 'https:'].includes(url.protocol)) {
     throw new StackError(
       'usage',
-      `"${value}" is no engine address; allowed are unix:///path, tcp://host:port, http://host:port and https://host:port`,
+      `"${value}" is no engine address; allowed are unix:///path, ssh://user@host, tcp://host:port, http://host:port and https://host:port`,
     );
   }
   const secured = wantsTls || url.protocol === 'https:' || url.port === '2376';

@@ -1,21 +1,20 @@
 import { existsSync } from 'node:fs';
-import { Agent } from 'node:http';
-import { Agent as TlsAgent } from 'node:https';
-import { hostname } from 'node:os';
-import { join } from 'node:path';
-import { inspect } from 'node:util';
-import Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
-import { type Candidate, candidates, listedPath } from './address.ts';
+import { noteRoundTrip } from '../base/patience.ts';
+import { type Candidate, candidates, hostsIn, listedPath } from './address.ts';
+import { clientEnvironment, clientFor } from './client.ts';
 import { dockerEngine, toVersion } from './docker.ts';
-import { getJson } from './request.ts';
-import { readText, surroundings } from './surroundings.ts';
+import { type Info, whoseMachine } from './machine.ts';
+import { getBytes, getJson } from './request.ts';
+import { surroundings } from './surroundings.ts';
 import type { Engine } from './types.ts';
 
 type Options = { readonly host: string | null; readonly env: Readonly<Record<string, string | undefined>> };
 
 /** How long one place may take to answer before the next is tried. */
-const deadlineMs = 3000;
+const pingMs = 3000;
+/** Podman asks the package manager for its version, which was seen to take 10 s; its ping takes 2 ms. */
+const slowMs = 20_000;
 
 /**
  * Connects to the first engine that answers: --host, DOCKER_HOST, the current Docker context, the usual sockets of
@@ -25,15 +24,19 @@ const deadlineMs = 3000;
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
   const path = listedPath(host);
   if (path !== null) return (await import('./listed.ts')).openListed(path, env);
-  return connectFirst(candidates(host, surroundings(env)));
+  const one = (named: string | null): Promise<Engine> => connectFirst(candidates(named, surroundings(env)), env);
+  const several = hostsIn(host ?? '');
+  if (several.length === 1) return one(host);
+  const addresses = several.flatMap((named) => candidates(named, surroundings(env)).map(({ address }) => address));
+  return (await import('./hosts/joined.ts')).joinEngines(addresses, one);
 }
 
 /** Connects to the first of these that answers; throws as `connectEngine` does. */
-export async function connectFirst(places: readonly Candidate[]): Promise<Engine> {
+export async function connectFirst(places: readonly Candidate[], env: Options['env'] = {}): Promise<Engine> {
   const tried: Failure[] = [];
   for (const candidate of places) {
     try {
-      return await connect(candidate);
+      return await connect(candidate, env);
     } catch (error) {
       tried.push({ candidate, error: error as StackError });
     }
@@ -43,53 +46,50 @@ export async function connectFirst(places: readonly Candidate[]): Promise<Engine
 
 type Failure = { readonly candidate: Candidate; readonly error: StackError };
 
-async function connect(candidate: Candidate): Promise<Engine> {
+async function connect(candidate: Candidate, env: Options['env']): Promise<Engine> {
   const { address } = candidate;
   if (address.startsWith('unix://') && !existsSync(address.slice('unix://'.length))) {
     throw new StackError('no-engine', 'no such socket');
   }
-  const docker = new Docker(clientOptions(candidate));
-  const [version, info] = await Promise.all([
+  const line = address.startsWith('ssh://') ? (await import('./ssh/line.ts')).lineTo(address, env) : null;
+  const ssh = line && { line, far: (await line.open()).far };
+  const docker = clientFor(candidate, line);
+  const askedAt = performance.now();
+  const deadlineMs = await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: pingMs }, 1024).then(
+    () => slowMs,
+    (error: StackError) => {
+      if (error.kind === 'rejected') return pingMs; // a proxy before the socket may let only some paths pass
+      if (ssh === null || error.kind !== 'closed') throw error;
+      throw new StackError('no-engine', 'ssh gets there, but no engine runs, or its sshd allows no forwarding');
+    },
+  );
+  // One for the connection, one for the answer.
+  const roundTripMs = (performance.now() - askedAt) / 2;
+  const [told, info] = await Promise.all([
     getJson(docker, { what: 'version', path: '/version', deadlineMs }),
-    getJson(docker, { what: 'info', path: '/info', deadlineMs }),
+    getJson(docker, { what: 'info', path: '/info', deadlineMs }) as Promise<
+      Info & { SecurityOptions?: string[] | null }
+    >,
   ]);
-  toVersion(version);
-  const { Name, SecurityOptions } = info as { Name?: string; SecurityOptions?: string[] | null };
+  const version = toVersion(told);
+  const whose = await whoseMachine(docker, address, info, ssh);
+  if (!whose.local) noteRoundTrip(address, roundTripMs);
   return dockerEngine(docker, {
     address,
-    // Behind Docker Desktop's socket is a virtual machine, which has a name of its own.
-    local: process.platform === 'linux' && address.startsWith('unix://') && Name === hostname(),
-    rootless: SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
+    ...whose,
+    rootless: info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
+    version: async () => version,
+    clientEnvironment: () => clientEnvironment(candidate, line),
   });
-}
-
-/** Everything that docker-modem would otherwise take from DOCKER_HOST is set, also to undefined. */
-function clientOptions({ address, certificates }: Candidate): Docker.DockerOptions {
-  const pipe = /^(?:unix|npipe):\/\/(.*)$/.exec(address)?.[1];
-  const none = { host: undefined, port: undefined, socketPath: undefined };
-  if (pipe !== undefined)
-    return { ...none, protocol: 'http', socketPath: pipe, agent: opaque(new Agent(kept)) } as object;
-  const url = new URL(address.replace(/^tcp:/, 'http:'));
-  const target = { ...none, host: url.hostname.replace(/^\[|\]$/g, ''), port: url.port, pathPrefix: '/' };
-  if (url.protocol === 'http:') return { ...target, protocol: 'http', agent: opaque(new Agent(kept)) } as object;
-  const [ca, cert, key] = ['ca.pem', 'cert.pem', 'key.pem'].map((name) => readText(join(certificates ?? '', name)));
-  const tls = { ca: ca ?? undefined, cert: cert ?? undefined, key: key ?? undefined };
-  return { ...target, ...tls, protocol: 'https', port: url.port || '443', agent: opaque(new TlsAgent(kept)) } as object;
-}
-
-const kept = { keepAlive: true, maxFreeSockets: 4 };
-
-/**
- * docker-modem formats every request with `util.inspect` at full depth, for a debug line that nobody reads. Through the
- * agent that reaches all sockets: some 20 ms a call with 16 of them open.
- */
-function opaque(agent: Agent): Agent {
-  return Object.assign(agent, { [inspect.custom]: () => 'Agent' });
 }
 
 function explain(tried: readonly Failure[]): StackError {
   const closed = tried.find(({ error }) => error.kind === 'not-permitted');
   if (closed !== undefined) return notPermitted(closed);
+  const [first] = tried;
+  if (first?.candidate.address.startsWith('ssh://')) {
+    return new StackError('no-engine', `${first.candidate.address}: ${reasonOf(first.error)}`);
+  }
   const places = tried.map(({ candidate, error }) => {
     const source = candidate.source === 'usual place' ? '' : ` from ${candidate.source}`;
     return `${candidate.address}${source} (${reasonOf(error)})`;

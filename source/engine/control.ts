@@ -65,7 +65,7 @@ export function dockerControl(docker: Docker): Control {
         Labels: { [helperLabel]: project, [madeLabel]: String(Date.now()) },
         Healthcheck: { Test: ['NONE'] },
         HostConfig: {
-          NetworkMode: `container:${id}`,
+          NetworkMode: id === 'host' ? id : `container:${id}`,
           CapDrop: ['ALL'],
           CapAdd: ['NET_ADMIN', 'NET_RAW'],
           AutoRemove: true, // also when this process dies in the middle

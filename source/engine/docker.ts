@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { type ProblemKind, StackError } from '../base/errors.ts';
+import { noteRoundTrip } from '../base/patience.ts';
 import { dockerControl } from './control.ts';
 import { demuxed } from './demux.ts';
 import { type RawInspect, toDetails } from './details.ts';
@@ -22,10 +23,11 @@ const fileLimit = 1024 * 1024;
 /** Podman may keep all that ever happened. */
 const eventsLimit = 16 * fileLimit;
 
-type Connection = { readonly address: string; readonly local: boolean; readonly rootless: boolean };
+type Connection = Pick<Engine, 'address' | 'local' | 'machine' | 'rootless' | 'version' | 'clientEnvironment'>;
 
 /** The engine behind a dockerode client, as the rest of the program sees it. */
-export function dockerEngine(docker: Docker, { address, local, rootless }: Connection): Engine {
+export function dockerEngine(docker: Docker, connection: Connection): Engine {
+  const { address, local, rootless } = connection;
   let known: ReadonlyMap<string, ContainerDetails> = new Map();
   /** Whether containers have a terminal, which never changes. */
   const terminals = new Map<string, boolean>();
@@ -149,16 +151,15 @@ export function dockerEngine(docker: Docker, { address, local, rootless }: Conne
 
   const control = dockerControl(docker);
   const engine: Engine = {
-    address,
-    local,
-    rootless,
-    version: async () => toVersion(await getJson(docker, { what: 'version', path: '/version', deadlineMs: 2000 })),
+    ...connection,
     skew: async () =>
       local
         ? { ms: 0, halfTripMs: 0 }
         : measureSkew(async () => toTime(await getJson(docker, { what: 'info', path: '/info', deadlineMs }))),
     ping: async () => {
+      const askedAt = performance.now();
       await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: 1500 }, 1024);
+      if (!local) noteRoundTrip(address, performance.now() - askedAt);
     },
     list,
     inspect,

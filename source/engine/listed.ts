@@ -7,6 +7,12 @@ import type { Engine } from './types.ts';
 /** No engine, but members all the same: nothing is known of containers, and nothing can be done to them. @throws StackError `usage` */
 export async function openListed(path: string, env: Readonly<Record<string, string | undefined>>): Promise<Engine> {
   const listed = parseProjectFile(await readText(path), path, env);
+  if (listed.hosts !== undefined) {
+    throw new StackError(
+      'usage',
+      `${path} names hosts: call it .paws-top.yaml, and run paws-top in its folder without --config`,
+    );
+  }
   const none = async (): Promise<never> => {
     throw new StackError(
       'precondition',
@@ -16,6 +22,8 @@ export async function openListed(path: string, env: Readonly<Record<string, stri
   return {
     address: listedAddress(path),
     local: false,
+    machine: { name: listed.stack, addresses: [], door: null, reach: async () => null },
+    clientEnvironment: async () => ({}),
     listed,
     version: async () => 'no container engine',
     skew: async () => ({ ms: 0, halfTripMs: 0 }),

@@ -11,16 +11,14 @@ import { lastLines, type Run, type RunOptions, type RunResult } from './run.ts';
 import { type EngineSetup, engineTools } from './setup/setup.ts';
 import { readMachine } from './setup/setup-machine.ts';
 import { stateDir } from './state-dir.ts';
+import type { Engine } from './types.ts';
 
 /** What helpers in a member's network namespace run: iptables in both variants, ip, tc, a shell. */
 export const nettoolsImage = 'paws-top/nettools:latest';
 const target = 'nettools';
 
 export type NettoolsOptions = {
-  /** Of the engine that is connected: its `address`. */
-  readonly address: string;
-  /** `--host`, or null. */
-  readonly host: string | null;
+  readonly engine: Pick<Engine, 'clientEnvironment' | 'hosts'>;
   readonly env: NodeJS.ProcessEnv;
   /** Whose state directory is worked in. */
   readonly project: string;
@@ -35,8 +33,12 @@ export type NettoolsOptions = {
  * built, else about half a minute. Throws `rejected` with the builder's last lines, `precondition` without a base image.
  */
 export async function ensureNettools(options: NettoolsOptions): Promise<void> {
-  const { address, env, project, onStep, signal } = options;
-  const { cli, run } = options.tools ?? engineTools(address, options);
+  const { engine, env, project, onStep, signal } = options;
+  if (engine.hosts !== undefined) {
+    for (const one of await engine.hosts.all()) await ensureNettools({ ...options, engine: one });
+    return;
+  }
+  const { cli, run } = options.tools ?? engineTools(engine, options);
   // Of the shipped files, whoever wrote those of the stack.
   const { folder, variables } = await openComposeProject({ project, composeFile: null, env });
   const wanted = variables.PAWS_BASE_IMAGE;

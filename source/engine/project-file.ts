@@ -10,6 +10,8 @@ import { parseYaml } from './yaml.ts';
 export type ProjectFile = {
   readonly path: string;
   readonly stack: string;
+  /** The engines that it runs on, each as `--host` takes it. */
+  readonly hosts?: readonly string[];
   readonly systems: Readonly<Record<string, SaidSystem>>;
   readonly services: Readonly<Record<string, SaidService>>;
   /** What is to survive a drill. */
@@ -50,7 +52,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
         : 'no YAML with names at its first level',
     );
   }
-  const { stack, services, app: _, ...systems } = tree;
+  const { stack, hosts, services, app: _, ...systems } = tree;
 
   const fill = (value: string, place: string): string =>
     value.replace(/\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi, (_, twice?: string, braced?: string, plain?: string) => {
@@ -120,8 +122,14 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
     return { system: system === null ? null : String(system), settings: settingsIn(others, `services.${name}`) };
   }
   if (!isNamed(services ?? {}) && services !== '') throw wrong('services are names with a system each: "cache: redis"');
+  const hostIn = (host: unknown): string => {
+    if (typeof host === 'string' && host !== '') return fill(host, 'hosts');
+    throw wrong('hosts is a list of engines: [ssh://a, ssh://b]');
+  };
+  const engines = [hosts ?? []].flat().map(hostIn);
   return {
     path,
+    ...(engines.length === 0 ? {} : { hosts: engines }),
     stack: stack ? String(stack) : path.replace(/^.*\//, '').replace(/\.ya?ml$/, ''),
     apps: appsIn(filled(parseYaml(text)?.app, 'app'), (what) => {
       throw wrong(what);

@@ -1,6 +1,8 @@
 import type { Duplex, Readable } from 'node:stream';
+import type { Problem } from '../base/errors.ts';
 import type { Container, Member, Topology, Via } from '../base/topology.ts';
 import type { UsageClaim } from '../base/usage.ts';
+import type { EngineMachine } from './machine.ts';
 import type { ProjectFile } from './project-file.ts';
 
 /** A container as inspected: what discovery reads. Holds secrets, so it never leaves engine/, probes/ and monitor/. */
@@ -65,7 +67,13 @@ export type EngineEvent = {
 };
 
 /** Where a member's port is reached from here. For `exec` it is a local listener tunnelled into the container. */
-export type Endpoint = { readonly via: Via; readonly host: string; readonly port: number };
+export type Endpoint = {
+  readonly via: Via;
+  readonly host: string;
+  readonly port: number;
+  /** For `ssh`: where it leads on the far machine. */
+  readonly there?: Endpoint;
+};
 
 export type Credentials = { readonly username: string | null; readonly password: string | null };
 
@@ -150,7 +158,7 @@ export type Control = {
   connect(id: string, settings: NetworkSettings): Promise<void>;
   /**
    * Runs a command in a throw-away container inside another's network namespace, with NET_ADMIN and NET_RAW and nothing
-   * else; resolves with its exit code and output. The helper is removed whatever happens.
+   * else; resolves with its exit code and output. The helper is removed whatever happens. The id `host` is the machine's own.
    */
   runBeside(
     id: string,
@@ -195,12 +203,29 @@ export type ExecOptions = {
 /** How far another clock is ahead of ours, and how far off that may be: half of what asking took, ms. */
 export type Skew = { readonly ms: number; readonly halfTripMs: number };
 
+/** One of several hosts: since when it answers or does not, epoch ms, and why not. */
+export type HostView = { readonly name: string; readonly since: number; readonly problem: Problem | null };
+
+/** The engines behind one that joins several. */
+export type Hosts = {
+  views(): readonly HostView[];
+  /** The one that has a container that was listed, whether it answers now or not. */
+  of(containerId: string): Engine | null;
+  /** @throws StackError where one does not answer */
+  all(): Promise<readonly Engine[]>;
+  at(address: string): Promise<Engine | null>;
+};
+
 /** The container engine. Every call has a deadline and throws StackError; none retries. */
 export type Engine = {
   /** `unix:///var/run/docker.sock`, `tcp://…`: what it is connected to. */
   readonly address: string;
   /** Whether containers' processes and cgroups are this machine's. */
   readonly local: boolean;
+  readonly machine: EngineMachine;
+  readonly hosts?: Hosts;
+  /** Variables that point the docker and podman commands at it. */
+  clientEnvironment(): Promise<Readonly<Record<string, string>>>;
   /** Members that were told instead of found: there are no containers. */
   readonly listed?: ProjectFile;
   /** Containers' addresses lie in a network namespace of their own and can't be dialled from here. */
@@ -215,7 +240,10 @@ export type Engine = {
   list(): Promise<readonly ContainerDetails[]>;
   /** null when it no longer exists. */
   inspect(id: string): Promise<ContainerDetails | null>;
-  /** Container events from now on; `opened` is called once the stream stands. Ends by throwing when the stream is lost. */
+  /**
+   * Container events from now on; `opened` is called once the stream stands, and again where some may have been
+   * missed. Ends by throwing when the stream is lost.
+   */
   events(signal: AbortSignal, opened: () => void): AsyncIterable<EngineEvent>;
   /** Those of the past that the engine still knows (Docker keeps 256, of health checks too), between moments in epoch ms. */
   happened(since: number, until: number): Promise<readonly EngineEvent[]>;

@@ -10,6 +10,8 @@ export type EngineWatch = {
   readonly details: readonly ContainerDetails[];
   /** Inspects again what could not be inspected when it changed. */
   resync(): Promise<void>;
+  /** What is asked through the engine fails: whether the engine itself answers is looked at now. */
+  doubt(): void;
   /** Resolves after the first complete list, or the first failure to get one. */
   readonly first: Promise<void>;
   stop(): void;
@@ -43,10 +45,12 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
   let details: readonly ContainerDetails[] = [];
   let view: EngineView = { state: 'reconnecting', version: null, since: now(), problem: null };
   let failures = 0;
+  let doubted = () => {};
 
   function publish(events: readonly EngineEvent[]): void {
     if (stopping.signal.aborted) return;
     details = [...known.values()];
+    if (view.state === 'connected' && engine?.hosts !== undefined) view = { ...view, hosts: engine.hosts.views() };
     changed(events);
     firstDone.resolve();
   }
@@ -80,8 +84,13 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     const touched = collect(current, signal);
     const skew = current.skew();
     skew.catch(() => {}); // told below
+    const lost = Promise.withResolvers<never>();
+    lost.promise.catch(() => {}); // told by the race
+    doubted = oneAtATime(() => current.ping().catch(lost.reject));
+    let openings = 0;
+    const open = (): void => (openings++ === 0 ? opened.resolve() : void catchUp(current).catch(lost.reject));
     const stream = (async () => {
-      for await (const event of current.events(signal, opened.resolve)) {
+      for await (const event of current.events(signal, open)) {
         const at = event.at - (await skew).ms;
         // Of a network the engine tells only which container, and what it has told of those is as old as the list.
         touched({ ...event, at, name: event.name || known.get(event.containerId)?.container.name || '' });
@@ -97,11 +106,19 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       failures = 0;
       publish([]);
       void resync();
-      await Promise.race([stream, heartbeat(current, signal)]);
+      await Promise.race([stream, lost.promise, heartbeat(current, signal)]);
     } finally {
+      doubted = () => {};
       ended.abort();
       stream.catch(() => {}); // its end has been told by the race
     }
+  }
+
+  /** Events may have been missed, as while one of several hosts was away. */
+  async function catchUp(current: Engine): Promise<void> {
+    if (view.state === 'connected') publish([]);
+    for (const { container } of [...(await current.list()), ...known.values()]) ticketFor(container.id);
+    await resync();
   }
 
   /** Gathers events for a moment, then inspects each container they touched once. */
@@ -190,6 +207,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       return details;
     },
     resync,
+    doubt: () => doubted(),
     first: firstDone.promise,
     stop() {
       stopping.abort();
@@ -204,6 +222,17 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
  */
 const mayChangeInSilence = ({ partial, container: { state, health } }: ContainerDetails): boolean =>
   partial === true || state === 'restarting' || state === 'removing' || (state === 'running' && health === 'starting');
+
+function oneAtATime(work: () => Promise<void>): () => void {
+  let runs = false;
+  return () => {
+    if (runs) return;
+    runs = true;
+    void work().finally(() => {
+      runs = false;
+    });
+  };
+}
 
 function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

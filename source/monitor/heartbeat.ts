@@ -7,6 +7,7 @@ import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import type { CutOff } from './members/cut-off.ts';
 
 export type HeartbeatOptions = {
   /** Loaded when there is somebody to write to; null: only when a proof is asked for. */
@@ -17,7 +18,7 @@ export type HeartbeatOptions = {
 };
 
 /** Keeps the heartbeat at the members that there are. */
-export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: Told) => void) {
+export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: Told) => void, cutOff: CutOff) {
   type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
@@ -42,8 +43,10 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
     beatIn(report: Report): void {
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
-      const ways = access.filter(({ member }) => isIn(member));
+      const ways = access.filter((way) => isIn(way.member) && cutOff(way) === null);
       if (ways.length === written.length && ways.every((way, index) => way === written[index])) return;
+      // Writes that can't get there say nothing of the stack: it begins anew with those who are left.
+      if (written.some(cutOff)) opened?.follow([]);
       written = ways;
       if (ways.length > 0 && options.open !== null) opening ??= open(options.open);
       opened?.follow(ways);

@@ -4,7 +4,7 @@ import { toProblem } from '../base/errors.ts';
 import type { Told } from '../base/events.ts';
 import { patience } from '../base/patience.ts';
 import { byName, type Container } from '../base/topology.ts';
-import type { ContainerDetails, Discovered, Engine, EngineEvent } from '../engine/types.ts';
+import type { ContainerDetails, Discovered, EngineEvent } from '../engine/types.ts';
 import { report as assess } from '../stack/assess.ts';
 import { containerMoment } from '../stack/container-differences.ts';
 import { eventsBetween, type Known } from '../stack/differences.ts';
@@ -13,16 +13,18 @@ import { bySystem } from '../systems/by-system.ts';
 import type { Members } from '../systems/systems.ts';
 import { askedOf } from './asked.ts';
 import { isAlarming, shapeOf } from './attention.ts';
-import { createAttribution, type WhoDid } from './attribution.ts';
+import { createAttribution } from './attribution.ts';
 import { createEngineTimes } from './engine-times.ts';
 import { watchEngine } from './engine-watch.ts';
 import { createEventLog } from './event-log.ts';
 import { focusOn, ofOneCluster } from './focus.ts';
-import { createHeartbeat, type HeartbeatOptions } from './heartbeat.ts';
+import { createHeartbeat } from './heartbeat.ts';
 import { createHistory } from './history.ts';
 import { later } from './later.ts';
-import { createMembers, isUp, type OpenProbe } from './members.ts';
-import { createPushes, type OpenPushes } from './pushes.ts';
+import { cutOffBy } from './members/cut-off.ts';
+import { createMembers, isUp } from './members/members.ts';
+import type { MonitorOptions } from './options.ts';
+import { createPushes } from './pushes.ts';
 import { createPast } from './recording/past.ts';
 import { createRhythm } from './rhythm.ts';
 import { remember, withStates } from './roster.ts';
@@ -30,28 +32,6 @@ import { createStore } from './store.ts';
 import { createStranded } from './stranded.ts';
 import type { Monitor } from './types.ts';
 import { createUsageLog } from './usage-log.ts';
-
-export type MonitorOptions = {
-  readonly connect: () => Promise<Engine>;
-  /** Finds the stack and the ways to its members among what the engine knows; `stack` is the one watched so far. */
-  readonly survey: (engine: Engine, details: readonly ContainerDetails[], stack: string | null) => Promise<Discovered>;
-  readonly openProbe: OpenProbe;
-  /** The only one to watch of several; left out: all. */
-  readonly cluster?: string | null;
-  /** Opens the systems' own watches; left out: nothing is pushed but the engine's events. */
-  readonly openPushes?: OpenPushes;
-  /** Writes of our own, which prove that a client can write; left out: none. */
-  readonly heartbeat?: HeartbeatOptions | null;
-  /** Whether figures become series; left out: yes. One report needs none. */
-  readonly keepsFigures?: boolean;
-  /** Whether to keep what was seen; left out: no. */
-  readonly keepsPast?: boolean;
-  readonly whoDid?: WhoDid;
-  readonly intervalMs: number;
-  /** How long one call to a member may take. */
-  readonly deadlineMs: number;
-  readonly now: () => number;
-};
 
 /** Those who have answered by now make up the frame; a slow or hung member never holds it up. */
 const roundMs = 250;
@@ -74,8 +54,9 @@ export function createMonitor(options: MonitorOptions): Monitor {
     },
     now,
   );
-  const heartbeat = createHeartbeat(options.heartbeat ?? null, tell);
-  const members = createMembers(openProbe, deadlineMs, now);
+  const cutOff = cutOffBy(() => ({ view: watch?.view, containers }));
+  const heartbeat = createHeartbeat(options.heartbeat ?? null, tell, cutOff);
+  const members = createMembers(openProbe, deadlineMs, now, cutOff);
   const usage = createUsageLog(now);
   const times = createEngineTimes();
   const { dated, asked } = createAttribution({
@@ -122,8 +103,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
           surveyProblem = error;
         }
       }
-      const { state, problem } = watch?.view ?? {};
-      const shape = JSON.stringify([discovered?.topology, state, problem, surveyProblem && toProblem(surveyProblem)]);
+      const { state, problem, hosts } = watch?.view ?? {};
+      const shape = JSON.stringify([
+        discovered?.topology,
+        state,
+        problem,
+        hosts,
+        surveyProblem && toProblem(surveyProblem),
+      ]);
       if (shape === surveyedShape) return; // other people's containers come and go
       surveyedShape = shape;
       if (events.some(({ name }) => containers.has(name))) wake();
@@ -221,6 +208,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     publish([], quick);
     over = true;
     await asked;
+    if (members.isTunnelSilent()) watch?.doubt();
     if (settled || watch?.view.state !== 'connected') return;
     settled = true;
     publish([]);

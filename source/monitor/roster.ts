@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Container, Member } from '../base/topology.ts';
+import { type Container, type Member, serviceAt } from '../base/topology.ts';
 import type { ContainerDetails, Discovered } from '../engine/types.ts';
 
 /** What is there now, with what is still true of what was. */
@@ -77,7 +77,7 @@ const nameOf = ({ system, name }: Member): string => `${system}:${name}`;
 
 /** A recreated container has another id, and under Compose sometimes another name: the service is what stays. */
 function identity(container: Container): string {
-  return container.service ?? container.name;
+  return serviceAt(container) ?? container.name;
 }
 
 function asMissing(container: Container): Container {

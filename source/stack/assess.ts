@@ -5,6 +5,7 @@ import type { Cluster } from '../systems/kit/clusters.ts';
 import type { Below, Judged, System } from '../systems/system.ts';
 import { type Reports, systems } from '../systems/systems.ts';
 import { assessContainers } from './container-rules.ts';
+import { hostReasons, withHosts } from './hosts.ts';
 import type { ClusterReport, Reason, Report } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 import { strandedReasons } from './stranded.ts';
@@ -23,12 +24,17 @@ export function report(snapshot: Snapshot): Report {
   const { engine } = snapshot;
   const old = isOld(snapshot);
   const several = [...judged].filter(([, clusters]) => clusters.length > 1);
-  return {
+  const whole: Report = {
     schema: 1,
     at: new Date(snapshot.at).toISOString(),
     stack: snapshot.stack,
     profile: snapshot.profile,
-    verdict: verdictOf(snapshot, [...reasons, ...containers.reasons, ...strandedReasons(snapshot)]),
+    verdict: verdictOf(snapshot, [
+      ...hostReasons(snapshot),
+      ...reasons,
+      ...containers.reasons,
+      ...strandedReasons(snapshot),
+    ]),
     engine: {
       state: engine.state,
       version: engine.version,
@@ -47,6 +53,7 @@ export function report(snapshot: Snapshot): Report {
         }),
     ...bySystem<Reports>((name) => dated(judged.get(name)?.[0]?.part, old)),
   };
+  return withHosts(whole, snapshot);
 }
 
 type JudgedCluster = { readonly name: string; readonly part: Judged | null };

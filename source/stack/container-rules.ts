@@ -1,6 +1,7 @@
 import { list, plain } from '../base/format.ts';
 import { because } from '../base/member-reasons.ts';
 import { containerTrouble, rowError } from '../base/presence.ts';
+import { serviceAt } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { ContainerRow, Reason } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -16,7 +17,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
 
 /** What to call a container: its service, its name, or the beginning of its id. */
 export const labelOf = (box: { readonly service: string | null; readonly name: string; readonly id: string }): string =>
-  plain(box.service ?? '') || plain(box.name) || box.id.slice(0, 12) || 'a container without a name';
+  plain(serviceAt(box) ?? '') || plain(box.name) || box.id.slice(0, 12) || 'a container without a name';
 
 /** Many in the same trouble share a sentence. */
 function reasonsOf(boxes: readonly Box[]): readonly Reason[] {
@@ -52,6 +53,7 @@ function row(box: Box, now: number): ContainerRow {
   return {
     name: box.name,
     service: box.service,
+    ...(box.host === undefined ? {} : { host: box.host }),
     id: box.id,
     image: box.image,
     role: box.role,

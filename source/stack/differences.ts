@@ -2,6 +2,7 @@ import type { Told } from '../base/events.ts';
 import { plain } from '../base/format.ts';
 import { amountOf } from './clusters.ts';
 import { containerDifferences } from './container-differences.ts';
+import { hostDifferences } from './hosts.ts';
 import type { Report } from './report.ts';
 import { type KnownSystems, knownSystems, systemDifferences } from './system-differences.ts';
 import { type KnownLevels, knownLevels, moods, verdictDifferences } from './verdict-differences.ts';
@@ -34,11 +35,12 @@ export function eventsBetween(
 
 function between({ report: previous, systems, levels }: Known, next: Report): Difference[] {
   const verdicts = verdictDifferences(previous, next, levels);
-  const engine = engineDifference(previous, next);
+  const [engine = null, ...hosts] = [engineDifference(previous, next) ?? [], hostDifferences(previous, next)].flat();
   // That it is lost, and that it is the reason for the verdict, are one line.
   const judged = engine === null ? undefined : verdicts.find(({ system }) => system === 'engine');
   return [
     ...(engine === null ? [] : [{ ...judged, ...engine }]),
+    ...hosts,
     ...containerDifferences(previous.containers, next.containers),
     ...systemDifferences(previous, next, systems),
     ...verdicts.filter((line) => line !== judged),

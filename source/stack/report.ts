@@ -31,6 +31,8 @@ export type RowReading = {
 export type ContainerRow = {
   readonly name: string;
   readonly service: string | null;
+  /** Where there are several. */
+  readonly host?: string;
   readonly id: string;
   readonly image: string;
   readonly role: System | 'backend' | null;
@@ -165,6 +167,17 @@ export type ClusterReport = {
   readonly [Kind in System]: { readonly system: Kind; readonly name: string } & Reports[Kind];
 }[System];
 
+export type HostRow = {
+  readonly name: string;
+  /** Of its engine. */
+  readonly state: 'connected' | 'reconnecting';
+  readonly error?: string;
+  /** Of this stack. */
+  readonly containers: number;
+  /** Every cluster would have, or elect, somebody who takes writes without it. */
+  readonly mayLose: boolean;
+};
+
 export type Report = {
   readonly schema: 1;
   readonly at: string;
@@ -177,6 +190,8 @@ export type Report = {
     readonly error?: string;
   };
   readonly containers: readonly ContainerRow[];
+  /** Absent where there is but one. */
+  readonly hosts?: readonly HostRow[];
   /** Of the systems that have several here, all of them; absent where none has. */
   readonly clusters?: readonly ClusterReport[];
 } & BySystem<Reports>;

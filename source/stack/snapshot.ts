@@ -3,6 +3,7 @@ import type { Beat } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
 import type { Container, System, Via } from '../base/topology.ts';
 import type { UsageClaim } from '../base/usage.ts';
+import type { HostView } from '../engine/types.ts';
 import type { BySystem, Members } from '../systems/systems.ts';
 
 /** One member and what was read of it. */
@@ -33,6 +34,8 @@ export type EngineView = {
   /** Since when it is so, epoch ms. */
   readonly since: number;
   readonly problem: Problem | null;
+  /** Each of several engines, as long as one of them answers. */
+  readonly hosts?: readonly HostView[];
 };
 
 /**

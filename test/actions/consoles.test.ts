@@ -54,11 +54,13 @@ function world({
       },
     },
     survey: async () => ({ access, containers: container?.name === 'another' ? [] : [details] }),
-    cli: async () => ({ exitCode: cli, stdout: '', stderr: '' }),
-    interactive: async (argv, { env }) => {
-      ran.push({ argv, env });
-      return { exitCode: ends };
-    },
+    toolsFor: () => ({
+      cli: async () => ({ exitCode: cli, stdout: '', stderr: '' }),
+      interactive: async (argv, { env }) => {
+        ran.push({ argv, env });
+        return { exitCode: ends };
+      },
+    }),
   };
   const consoles = createConsoles(async () => means);
   const opened = async (kind: ConsoleKind, subject: Target = redis) => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { System } from '../../source/base/topology.ts';
+import { publishedAt, thisMachine } from '../../source/engine/machine.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { aliasesOf } from '../../source/systems/find/aliases.ts';
 import { type MemberConfig, memberConfig } from '../../source/systems/find/config.ts';
@@ -151,6 +152,7 @@ const engine = (files: Record<string, string>, parts: Partial<Engine> = {}) =>
   ({
     address: 'unix:///x.sock',
     local: true,
+    machine: thisMachine(),
     listening: async () => [],
     peers: async () => [],
     readFile: async (_: string, path: string) => {
@@ -256,6 +258,7 @@ test('an etcd is known by its flags and by what it advertises', async () => {
   ]);
 });
 
+const elsewhere = { local: false, machine: { ...thisMachine(), reach: publishedAt('far.example') } };
 const published = (hostIp: string) => containerWith({ ports: [{ port: 6379, hostIp, hostPort: 7000 }] });
 const onNetwork = (address: string | null, rest = {}) =>
   containerWith({ networks: [{ name: 'n', address, aliases: [] }], ...rest });
@@ -270,7 +273,7 @@ test.each([
 });
 
 test('a port published on another machine is reached there', async () => {
-  const far = engine({}, { address: 'tcp://far.example:2375', local: false });
+  const far = engine({}, elsewhere);
   expect(await endpointOf(far, published('0.0.0.0'), 6379)).toEqual({
     via: 'published',
     host: 'far.example',
@@ -290,7 +293,7 @@ test('what is not published is reached by its address where that can be dialled'
 });
 
 test('rootless, elsewhere, or without an address it is reached through the engine', async () => {
-  for (const parts of [{ rootless: true }, { local: false }]) {
+  for (const parts of [{ rootless: true }, elsewhere]) {
     expect(await endpointOf(engine({}, parts), onNetwork('10.0.0.5'), 6379)).toMatchObject({
       via: 'exec',
       host: '127.0.0.1',

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { candidates, type Surroundings } from '../../source/engine/address.ts';
+import { candidates, hostsIn, joinHosts, type Surroundings, sshTarget } from '../../source/engine/address.ts';
 
 const around = (parts: Partial<Surroundings> & { files?: Record<string, unknown> } = {}): Surroundings => ({
   env: {},
@@ -66,6 +66,31 @@ test.each(['', 'ftp://h:1', 'tcp://', 'a b'])('%j is no address, and what is all
   expect(() => candidates(host, around())).toThrow(/allowed are unix:/);
 });
 
-test('ssh is not supported, and what to do instead is said', () => {
-  expect(() => candidates('ssh://ann@far', around())).toThrow(/ssh -nNT -L .* ann@far/);
+test.each([
+  ['ssh://far', { login: [], host: 'far', socket: null }],
+  ['ssh://ann@Far_1:2222/', { login: ['-l', 'ann', '-p', '2222'], host: 'Far_1', socket: null }],
+  ['ssh://ann%40corp@[fd00::1]/run/x.sock', { login: ['-l', 'ann@corp'], host: 'fd00::1', socket: '/run/x.sock' }],
+])('%s as ssh takes it', (address, target) => {
+  expect(candidates(address, around())).toMatchObject([{ address }]);
+  expect(sshTarget(address)).toEqual(target);
+});
+
+test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999', 'ssh://ann:secret@far'])(
+  '%s is refused with the form, and not repeated',
+  (host) => {
+    expect(() => candidates(host, around())).toThrow(/^an engine over ssh is ssh:\S+ without a password$/);
+  },
+);
+
+test('several hosts stand in one address, also a socket with a comma', () => {
+  expect(hostsIn(joinHosts(['/a,b.sock', 'h:2375', 'ssh://c', 'ssh://c']))).toEqual([
+    'unix:///a,b.sock',
+    'tcp://h:2375',
+    'ssh://c',
+  ]);
+});
+
+test('the socket of a Podman machine on macOS is a usual place', () => {
+  const places = candidates(null, { ...around(), env: { TMPDIR: '/var/folders/ab/cd/T/' } });
+  expect(places.at(-1)?.address).toBe('unix:///var/folders/ab/cd/T/podman/podman-machine-default-api.sock');
 });

@@ -51,7 +51,9 @@ test('an answer that is no list, and one that is cut, are said to be so', async 
 });
 
 test('ping gives up on an engine that hangs', async () => {
-  const engine = await connected({ '/_ping': hangs });
+  const routes: Record<string, unknown> = { ...standard, '/_ping': 'OK' };
+  const engine = await connectEngine({ host: (await httpEngine(routes)).address, env: {} });
+  routes['/_ping'] = hangs;
   await expect(engine.ping()).rejects.toMatchObject({ kind: 'timeout' });
   engine.close();
 });

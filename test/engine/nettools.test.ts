@@ -33,7 +33,13 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
   const steps: string[] = [];
   const tools = { run, cli: ((argv, options) => run(['docker', ...argv], options)) as Run };
   const env = { XDG_STATE_HOME: home };
-  await ensureNettools({ address: 'x', host: null, env, project: 'paws', onStep: (text) => steps.push(text), tools });
+  await ensureNettools({
+    engine: { clientEnvironment: async () => ({}) },
+    env,
+    project: 'paws',
+    onStep: (text) => steps.push(text),
+    tools,
+  });
   return { builds, steps };
 }
 const hash = () => contextHash(composeDir(), 'nettools', '');

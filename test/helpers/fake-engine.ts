@@ -1,4 +1,5 @@
 import { PassThrough, Readable } from 'node:stream';
+import { publishedAt } from '../../source/engine/machine.ts';
 import type { ContainerDetails, Control, Engine, EngineEvent } from '../../source/engine/types.ts';
 import { noControl } from './fake-control.ts';
 
@@ -65,6 +66,8 @@ export function fakeEngine(
   const engine: Engine = {
     address: 'fake:',
     local: false,
+    machine: { name: 'elsewhere', addresses: [], door: null, reach: publishedAt('127.0.0.1') },
+    clientEnvironment: async () => ({}),
     version: async () => 'Docker 99',
     skew: async () => ({ ms: aheadMs, halfTripMs: 0 }),
     ping: async () => {},

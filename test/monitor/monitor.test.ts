@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { Access, Discovered } from '../../source/engine/types.ts';
-import type { OpenProbe } from '../../source/monitor/members.ts';
+import type { OpenProbe } from '../../source/monitor/members/members.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { details, type FakeEngine, fakeEngine } from '../helpers/fake-engine.ts';

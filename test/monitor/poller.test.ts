@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { createPoller } from '../../source/monitor/poller.ts';
+import { createPoller } from '../../source/monitor/members/poller.ts';
 
 test('a poll while one is under way is dropped, not queued', async () => {
   const answer = Promise.withResolvers<string>();

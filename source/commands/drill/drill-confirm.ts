@@ -17,9 +17,7 @@ export async function confirmed(
   what: DrillPlan | { readonly name: string; readonly plan: DrillPlan },
 ): Promise<void> {
   const [word, text] =
-    'name' in what
-      ? [remote ?? what.name, what.name]
-      : [remote ?? what.confirm, `${what.drill.id}: ${what.drill.does}`];
+    'name' in what ? [remote ?? what.name, what.name] : [what.confirm, `${what.drill.id}: ${what.drill.does}`];
   if (remote !== null ? flags.yesRemote : flags.yes || flags.yesRemote) return;
   if (confirm === null) {
     throw new StackError(

@@ -47,7 +47,7 @@ export async function openGround(options: GroundOptions): Promise<{
       survey: async () => waysOf(cluster, (await survey(engine, await engine.list(), { project })).access, seen()),
     },
     deadManArgv: [...program, 'heal', '--dead-man'],
-    ensureNettools: (onStep) => ensureNettools({ address: engine.address, host, env, project, onStep }),
+    ensureNettools: (onStep) => ensureNettools({ engine, env, project, onStep }),
   });
   return {
     drilling,

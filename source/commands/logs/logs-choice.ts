@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { serviceAt, withoutHost } from '../../base/topology.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { Source } from '../../logs/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
@@ -21,7 +22,7 @@ export type LogsOptions = {
 export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'flags' | 'services' | 'connect'>) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
-  const there = containers.map(({ details: { container } }) => container.service ?? container.name);
+  const there = containers.map(({ details: { container } }) => serviceAt(container) ?? container.name);
   if (there.length === 0) {
     const where = flags.project === undefined ? '' : ` in project "${flags.project}"`;
     throw new StackError('precondition', `there are no containers${where} to read logs of`);
@@ -44,10 +45,12 @@ export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'fl
 }
 
 export function checked(wanted: readonly string[], there: readonly string[]): readonly string[] | null {
-  const unknown = wanted.find((service) => !there.includes(service));
   const names = [...new Set(there)].sort();
+  // Without a host it is that service on each of them.
+  const meant = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
+  const unknown = wanted.find((service) => meant(service).length === 0);
   if (unknown !== undefined) throw new StackError('usage', `no service "${unknown}"; there are ${names.join(', ')}`);
-  return wanted.length === 0 ? null : wanted;
+  return wanted.length === 0 ? null : wanted.flatMap(meant);
 }
 
 /** Sources by number, given in the order in which they are first seen. */

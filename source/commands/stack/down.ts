@@ -69,7 +69,7 @@ export async function down(options: DownOptions): Promise<number> {
 
 async function takeDown(options: DownOptions, engine: Engine, mover: Mover, progress: Progress): Promise<number> {
   const { env, stderr } = options;
-  const tools = engineTools(engine.address, options);
+  const tools = engineTools(engine, options);
   const own = await openComposeProject(options);
   const left = () => resources(tools.cli, own.name);
   const before = await left();

@@ -2,6 +2,7 @@ import * as format from '../../base/format.ts';
 import type { System } from '../../base/topology.ts';
 import { amountOf, clustersIn } from '../../stack/clusters.ts';
 import { labelOf } from '../../stack/container-rules.ts';
+import { hostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { StatusPart } from '../../systems/kit/status.ts';
@@ -61,12 +62,14 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
       return many === undefined ? [] : [`${[system, name].filter(Boolean).join(' ')} ${many}`];
     }),
   );
+  const hosts = hostTolerance(report);
   const where = [report.stack, report.profile ?? '', amountOf(report)];
   const verdict = paint(level.toUpperCase(), levelColours[level], color);
   const place = where.filter((part) => part !== '').join(' · ');
   return [
     `${verdict}  ${format.clip(place, width - level.length - 2)}`,
     ...(canLose.length === 0 ? [] : [format.clip(`  can lose  ${canLose.join(' · ')}`, width)]),
+    ...(hosts === null ? [] : [format.clip(`  ${hosts}`, width)]),
     ...reasons.flatMap((reason) => {
       const mark = paint(reason.level.padEnd(8), levelColours[reason.level], color);
       const lines = wrap(reason.text, width - 12);
@@ -77,11 +80,13 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
 
 function containerLines(containers: readonly ContainerRow[], opts: TextOptions): string[] {
   const running = containers.filter((row) => row.state === 'running').length;
+  const hasHosts = containers.some(({ host }) => host !== undefined);
   return [
     heading('containers', null, [`${running}/${containers.length} running`], opts),
     ...table(
       [
         'CONTAINER',
+        ...(hasHosts ? ['HOST'] : []),
         'STATE',
         'HEALTH',
         right('CPU%'),
@@ -97,6 +102,7 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
         const odd = row.state !== 'running' || row.health === 'unhealthy';
         return [
           cell(labelOf(row)),
+          ...(hasHosts ? [cell(format.plain(row.host ?? format.none))] : []),
           cell(row.state, odd ? 'red' : undefined),
           cell(row.health === 'none' ? format.none : row.health, row.health === 'unhealthy' ? 'red' : undefined),
           right(format.percent(row.cpuPercent)),

@@ -20,8 +20,10 @@ export async function findApps({ snapshot }: Seen, engine: Engine): Promise<read
     systemNames.some((name) => memberAt<Probed<unknown>>(snapshot[name] ?? [], address) !== null);
   const each = (await engine.list()).map(async (details): Promise<readonly App[]> => {
     const { container, pid, ports } = details;
-    const published = ports.flatMap(({ port }) => publishedEndpoint(engine, details, port) ?? []);
-    if (!clients.has(container.id) || pid === null || published.length === 0) return [];
+    if (!clients.has(container.id) || pid === null) return [];
+    const ways = await Promise.all(ports.map(({ port }) => publishedEndpoint(engine, details, port)));
+    const published = ways.filter((way) => way !== null);
+    if (published.length === 0) return [];
     if (!(await engine.peers({ id: container.id, pid })).some(isMember)) return [];
     const found = await Promise.all(
       published.map(({ host, port }) => answering(`http://${withBrackets(host)}:${port}`)),

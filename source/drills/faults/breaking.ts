@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
-import type { Access } from '../../engine/types.ts';
+import type { Access, Engine } from '../../engine/types.ts';
 import { deadlineMs } from '../../systems/kit/drills/durations.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan, Fault, Ground, Ledger, Seen, Target } from '../../systems/kit/drills/types.ts';
@@ -9,6 +9,7 @@ import type { Safety } from '../journal/safety.ts';
 import type { Recorder } from '../recorder.ts';
 import { leaderOf, leavesOldPrimary } from '../recovery.ts';
 import { requestCalled, requestsOver } from '../requests.ts';
+import { hostCutBy } from './fault-host.ts';
 import { changesNetwork } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';
 
@@ -30,11 +31,20 @@ export async function breakThings(options: {
   const each = plan.breaks.flatMap(({ fault, targets, afterMs = 0 }) =>
     targets.map((target) => ({ fault, target, afterMs })),
   );
-  const injections = watchInjection(ground.engine);
+  // A host is cut once, for all its members.
+  const distinct = [...new Map(each.map((one) => [hostCutBy(one.fault) ?? one, one])).values()];
+  // Each engine dates its faults by its own clock.
+  const watches = new Map<Engine, InjectionWatch>();
+  const injectionsAt = ({ containerId }: Target): InjectionWatch => {
+    const engine = ground.engine.hosts?.of(containerId) ?? ground.engine;
+    const watch = watches.get(engine) ?? watchInjection(engine);
+    watches.set(engine, watch);
+    return watch;
+  };
   const note = ({ what, undo }: Prepared) => (undo.length === 0 ? null : safety.note(what, undo, deadlineMs(plan)));
   let unanswered = false;
   try {
-    await injections.ready;
+    await Promise.all(distinct.map(({ target }) => injectionsAt(target).ready));
     const given = {
       engine: ground.engine,
       project: ground.project,
@@ -42,9 +52,15 @@ export async function breakThings(options: {
       requests: requestsOver({ engine: ground.engine, access, seen, note: recorder.note }),
     };
     const prepared: Prepared[] = [];
-    for (const { fault, target, afterMs } of each) {
+    for (const { fault, target, afterMs } of distinct) {
       const ready = await prepareFault(fault, target, given);
-      prepared.push({ ...ready, fault, target, afterMs, what: `${faultName(fault)}: ${target.name}` });
+      prepared.push({
+        ...ready,
+        fault,
+        target,
+        afterMs,
+        what: `${faultName(fault)}: ${hostCutBy(fault) ?? target.name}`,
+      });
     }
     // All that comes at once before any of it; what comes later when it comes, since healing waits for what is young.
     for (const one of prepared) if (one.afterMs === 0) await note(one);
@@ -61,7 +77,7 @@ export async function breakThings(options: {
           await note(one);
           go.throwIfAborted();
         }
-        const { at, done } = await inject(one, injections, recorder);
+        const { at, done } = await inject(one, injectionsAt(one.target), recorder);
         times.push(at);
         recorder.injected(Math.min(...times));
         await done;
@@ -79,7 +95,7 @@ export async function breakThings(options: {
     await safety.heal({ unanswered }).catch((reason: unknown) => recorder.note('paws-top', toProblem(reason).message));
     throw error;
   } finally {
-    injections.close();
+    for (const watch of watches.values()) watch.close();
   }
 }
 

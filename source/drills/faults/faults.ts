@@ -1,6 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { Access, Engine, NetworkSettings } from '../../engine/types.ts';
 import type { Fault, Target, Undo } from '../../systems/kit/drills/types.ts';
+import { hostCutBy, prepareHostCut } from './fault-host.ts';
 import { changesNetwork, injectNetwork, networkScript } from './fault-network.ts';
 
 type Asked = {
@@ -41,6 +42,8 @@ export async function prepareFault(fault: Fault, target: Target, ground: FaultGr
     return { undo: (await request.undo?.(target)) ?? [], inject: () => timed(() => request.run(target)) };
   }
   await mustRun(engine, target);
+  const host = hostCutBy(fault);
+  if (host !== null) return prepareHostCut(host, target, ground);
   if (changesNetwork(fault)) {
     const members = ground.access.map(({ member }) => member);
     const script = networkScript(fault, target, await engine.list(), members);

@@ -1,6 +1,8 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
+import { lendLines } from '../../engine/ssh/line.ts';
 import { type HealOptions, healJournals } from './heal.ts';
 import { noteHealed } from './healed-log.ts';
 import { openJournal } from './journal.ts';
@@ -27,11 +29,12 @@ export async function startDeadMan(options: {
   readonly env: NodeJS.ProcessEnv;
 }): Promise<{ readonly pid: number }> {
   const [file = '', ...rest] = options.argv;
+  const lent = lendLines();
   const child = spawn(file, [...rest, JSON.stringify(options.order)], {
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    env: options.env,
-  });
+    stdio: ['ignore', 'pipe', 'pipe', ...lent.tethers],
+    env: { ...options.env, ...lent.env },
+  }) as ChildProcessByStdio<null, Readable, Readable>;
   let said = '';
   child.stderr.on('data', (chunk: Buffer) => {
     said += chunk.toString();

@@ -42,6 +42,7 @@ const undos: Readonly<Record<Undo['op'], Check>> = {
   end: container,
   unpause: container,
   'clear-network': container,
+  'clear-host': shape({ engine: text, name: text }),
   connect: (value) => container(value) && shape({ networks: listOf(network) })(value),
   'redis-settle': shape({ name: text, priorities: listOf(shape({ member: text, priority: number })) }),
   'patroni-settle': shape({

@@ -5,6 +5,7 @@ import type { Control, Engine, NetworkSettings } from '../../engine/types.ts';
 import { isSettle } from '../../systems/kit/drills/fault-kinds.ts';
 import type { Undo } from '../../systems/kit/drills/types.ts';
 import type { ActionUndo } from '../../systems/kit/types.ts';
+import { clearHost } from '../faults/fault-host.ts';
 import { clearNetwork } from '../faults/fault-network.ts';
 
 type Of<Op extends Undo['op']> = Extract<Undo, { op: Op }>;
@@ -23,6 +24,7 @@ export type UndoGround = {
  */
 export async function applyUndo(undo: Undo, ground: UndoGround): Promise<string | null> {
   if (isSettle(undo)) return ground.settle(undo);
+  if (undo.op === 'clear-host') return clearHost(undo, ground);
   if (undo.op === 'clean-ledger') return ground.cleanLedger(undo);
   const state = (await ground.engine.inspect(undo.container))?.container.state ?? 'missing';
   if (state === 'missing' || state === 'removing') return null;

@@ -50,7 +50,7 @@ export async function ensureEngine(options: SetupOptions): Promise<EngineSetup> 
   const machine = options.machine ?? readMachine(env);
   const given: Given = { ...options, env, run, machine };
   const engine = await engineOf(given);
-  const tools = engineTools(engine.address, { ...options, run });
+  const tools = engineTools(engine, { ...options, run });
   return { engine, ...tools, compose: await composeOfMachine(given, tools.run) };
 }
 
@@ -118,23 +118,23 @@ async function install(given: Given, lack: Lack): Promise<void> {
 
 /** Programs told to talk to the engine that was found, and not to the one they would choose themselves. */
 export function engineTools(
-  address: string,
-  options: { readonly host: string | null; readonly env: NodeJS.ProcessEnv; readonly run?: Run },
+  engine: Pick<Engine, 'clientEnvironment'>,
+  options: { readonly env: NodeJS.ProcessEnv; readonly run?: Run },
 ): Pick<EngineSetup, 'cli' | 'run'> & {
   /** The same as `cli`, in the terminal of this process. */
   readonly interactive: RunInteractive;
 } {
   const env = withSystemPath(options.env);
   const base = options.run ?? createRun(env);
-  const named = address.startsWith('unix://') ? address : options.host;
-  const told: Record<string, string> = named === null ? {} : { DOCKER_HOST: named, CONTAINER_HOST: named };
-  const run: Run = (argv, runOptions = {}) => base(argv, { ...runOptions, env: { ...told, ...runOptions.env } });
+  const told = async (more?: Readonly<Record<string, string>>) => ({ ...(await engine.clientEnvironment()), ...more });
+  const run: Run = async (argv, runOptions = {}) => base(argv, { ...runOptions, env: await told(runOptions.env) });
   const { docker, podman } = readMachine(env).has;
   const program = docker || !podman ? ['docker'] : ['podman', '--remote'];
-  const takeTerminal = createRunInteractive({ ...env, ...told });
+  const takeTerminal = createRunInteractive(env);
   return {
     run,
     cli: (argv, runOptions) => run([...program, ...argv], runOptions),
-    interactive: (argv, runOptions) => takeTerminal([...program, ...argv], runOptions),
+    interactive: async (argv, runOptions) =>
+      takeTerminal([...program, ...argv], { ...runOptions, env: await told(runOptions.env) }),
   };
 }

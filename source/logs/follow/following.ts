@@ -1,4 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
+import { serviceAt } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import { entryTracker } from '../entries.ts';
@@ -102,7 +103,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     tracks.get(name) ?? [...tracks.values()].find((track) => track.id === id);
 
   function add(name: string, details: ContainerDetails): void {
-    const source: Source = { index: tracks.size, container: name, service: details.container.service ?? name };
+    const source: Source = { index: tracks.size, container: name, service: serviceAt(details.container) ?? name };
     tracks.set(
       name,
       createTrack(source, details, {

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { hostname as machineName, networkInterfaces } from 'node:os';
-import type { Member, System } from '../../base/topology.ts';
+import { type Member, type System, withoutHost } from '../../base/topology.ts';
+import { isEvery } from '../../engine/machine.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { systems } from '../systems.ts';
 import type { MemberConfig } from './config.ts';
@@ -26,7 +26,7 @@ export function aliasesOf(
   );
   const names = [
     container.service,
-    container.name,
+    withoutHost(container.name),
     hostname,
     ...networks.flatMap(({ address, aliases }) => [...aliases, address]),
     ...systems[system].find.names(config),
@@ -36,20 +36,6 @@ export function aliasesOf(
     ...new Set(names.filter((name) => name !== null && name !== '').map((name) => (name as string).toLowerCase())),
   ];
 }
-
-const isEvery = (address: string): boolean => address === '' || address === '0.0.0.0' || address === '::';
-
-/** Networks of containers: nobody is spoken of by the addresses that the machine has there. */
-const inner = /^(docker|br-|veth|podman|cni)/;
-
-/** By what others on its network know this machine. */
-export const machineAddresses = (): readonly string[] => [
-  machineName(),
-  'host.docker.internal',
-  ...Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
-    inner.test(name) ? [] : addresses.filter(({ internal }) => !internal).map(({ address }) => address),
-  ),
-];
 
 /** Where a member listens in its network, and whether others are in that too. */
 export type Place = { readonly port: number | null; readonly shared: boolean };

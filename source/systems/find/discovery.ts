@@ -1,9 +1,16 @@
-import { byName, type Container, type ContainerRole, type Member, type System } from '../../base/topology.ts';
+import {
+  byName,
+  type Container,
+  type ContainerRole,
+  type Member,
+  type System,
+  serviceAt,
+} from '../../base/topology.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
 import type { Access, ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
 import type { System as Finds } from '../system.ts';
 import { systems } from '../systems.ts';
-import { aliasesOf, distinct, machineAddresses, type Place } from './aliases.ts';
+import { aliasesOf, distinct, type Place } from './aliases.ts';
 import { chooseStack, type Group } from './choose.ts';
 import { type Configured, inClusters } from './clusters.ts';
 import { forgetConfigs, memberConfig, outerConfig, unlessTold } from './config.ts';
@@ -40,19 +47,18 @@ export async function discover(
 ): Promise<Discovered> {
   forgetConfigs(engine, details);
   const group = withoutReplaced(chooseStack(details, project));
-  const isUnique = uniqueService(group);
+  const nameOf = namesIn(group);
   const members: Member[] = [];
   const found: { readonly details: ContainerDetails; readonly access: Access }[] = [];
   const places = new Map<string, Found>();
   const networkOf = networksOf(details);
-  const machine = engine.local ? machineAddresses() : [];
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
-      const { service, name } = details.container;
-      const alone = service !== null && isUnique(service) ? service : name;
+      const alone = nameOf(details.container);
       const called = role === main ? alone : `${alone}-${role}`;
       const reached = await reach(engine, networkOf(details), {
-        ...{ system: role, name: called, machine },
+        system: role,
+        name: called,
         said: role === main ? doorSaid(said, details) : {},
       });
       if (reached === null) return;
@@ -104,12 +110,10 @@ async function reach(
   {
     system,
     name,
-    machine,
     said,
   }: {
     readonly system: System;
     readonly name: string;
-    readonly machine: readonly string[];
     readonly said: ReturnType<typeof doorSaid>;
   },
 ): Promise<{ readonly way: Access; readonly place: Found } | null> {
@@ -122,7 +126,8 @@ async function reach(
   if (door === null && config !== outer) return null;
   const own = find.postgres?.(config);
   const postgres = own === undefined ? undefined : asSaid(own, said.postgres);
-  const aliases = aliasesOf(system, details, config, machine);
+  const { machine } = engine.hosts?.of(details.container.id) ?? engine;
+  const aliases = aliasesOf(system, details, config, [machine.name, 'host.docker.internal', ...machine.addresses]);
   const way: Access = {
     member: { name, system, container: details.container.name, aliases },
     endpoint: door && (await endpointOf(engine, details, door.port)),
@@ -149,7 +154,8 @@ function withoutReplaced({ name, containers }: Group): Group {
   const places = new Map<string, Group['containers'][number]>();
   const age = (entry: Group['containers'][number]) => entry.details.container.startedAt ?? 0;
   for (const entry of containers) {
-    const { service, id } = entry.details.container;
+    const { id } = entry.details.container;
+    const service = serviceAt(entry.details.container);
     const number = entry.details.labels['com.docker.compose.container-number'];
     const place = service === null || number === undefined ? id : `${service} ${number}`;
     const other = places.get(place);
@@ -158,10 +164,13 @@ function withoutReplaced({ name, containers }: Group): Group {
   return { name, containers: [...places.values()] };
 }
 
-/** Whether one container only stands for a service; scaled ones are told apart by their container's name. */
-function uniqueService({ containers }: Group): (service: string) => boolean {
-  const counts = Map.groupBy(containers, ({ details }) => details.container.service);
-  return (service) => counts.get(service)?.length === 1;
+/** By its service where one container stands for that; scaled ones by their own names. */
+function namesIn({ containers }: Group): (container: ContainerDetails['container']) => string {
+  const services = Map.groupBy(containers, ({ details }) => serviceAt(details.container));
+  return (container) => {
+    const service = serviceAt(container);
+    return service !== null && services.get(service)?.length === 1 ? service : container.name;
+  };
 }
 
 /** Services of the roster that no container stands for. */

@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Member, systemLabel } from '../../base/topology.ts';
+import { projectFileNames } from '../../engine/address.ts';
 import type { ProjectFile, SaidService, Settings } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, Discovered } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
 
-export const projectFileName = '.paws-top.yaml';
+export const [projectFileName] = projectFileNames;
 const folderLabel = 'com.docker.compose.project.working_dir';
 
 /** The folder of a project's compose file, as Compose has noted it; null: no container says. */
@@ -14,11 +15,13 @@ export const folderOf = (containers: readonly ContainerDetails[]): string | null
 
 /** null: there is none. */
 export const projectFileIn = (folder: string): string | null =>
-  [projectFileName, '.paws-top.yml'].map((name) => join(folder, name)).find(existsSync) ?? null;
+  projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
 /** What stands beside the compose file; read at each survey, so that a change counts at once. @throws StackError `usage` */
 export async function saidOf(containers: readonly ContainerDetails[]): Promise<ProjectFile | null> {
   const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
+  // Compose files on other hosts can't be read from here.
+  if (containers.some(({ container }) => container.host !== undefined)) folders.add(process.cwd());
   const path = [...folders].map(projectFileIn).find((one) => one !== null);
   if (path === undefined) return null;
   const [{ readText }, { parseProjectFile }, { checkSystems }] = await Promise.all([
@@ -35,8 +38,13 @@ export async function saidOf(containers: readonly ContainerDetails[]): Promise<P
 }
 
 /** Of the same project alone: others have a `db`, too. */
-const saidAs = ({ path, services }: ProjectFile, { container, labels }: ContainerDetails): SaidService | undefined =>
-  labels[folderLabel] === dirname(path) ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
+const saidAs = (
+  { path, services, hosts }: ProjectFile,
+  { container, labels }: ContainerDetails,
+): SaidService | undefined =>
+  labels[folderLabel] === dirname(path) || hosts !== undefined
+    ? (services[container.service ?? ''] ?? services[container.name])
+    : undefined;
 
 /**
  * Containers as what they were said to be. Who is found to be that anyway is left as it is: more may be known of it than one word,

@@ -38,7 +38,8 @@ export async function survey(
   const project = said === null || chosen.name === '' ? wanted : chosen.name;
   const { containers } = said === null ? chosen : chooseStack(details, project);
   const own = containers.map((entry) => entry.details);
-  const written = await writtenFor(own);
+  // Each host has a compose file of its own.
+  const written = engine.hosts === undefined ? await writtenFor(own) : null;
   const known = written?.known ?? (hurried ? undefined : await written?.asked);
   const options = { project, said, roster: known ? rosterFrom(known, own, said) : null };
   const told = await discover(engine, details, options);

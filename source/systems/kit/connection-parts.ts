@@ -1,4 +1,4 @@
-import { byName, type System } from '../../base/topology.ts';
+import { byName, isTunnel, type System } from '../../base/topology.ts';
 import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import { nobody } from '../find/finding.ts';
@@ -51,7 +51,8 @@ export function connection(
 export const quoted = (text: string): string => JSON.stringify(text);
 
 /** The port inside the container of what is reached by an endpoint: of a tunnel it is not known, and the usual one is taken. */
-export function portInside(endpoint: Endpoint | null, { ports }: ContainerDetails, usual: number): number {
+export function portInside(way: Endpoint | null, { ports }: ContainerDetails, usual: number): number {
+  const endpoint = way?.there ?? way;
   if (endpoint === null || endpoint.via === 'exec') return usual;
   if (endpoint.via === 'address') return endpoint.port;
   return ports.find((binding) => binding.hostPort === endpoint.port)?.port ?? usual;
@@ -68,11 +69,11 @@ const endpointOf = ({ endpoint }: Access): Endpoint | null => endpoint;
 export const credentialsOf = (members: readonly Access[]): Credentials =>
   members.find(({ credentials }) => credentials.password !== null)?.credentials ?? nobody;
 
-/** Those that a client on this machine reaches by itself; a tunnel through the engine lasts only as long as this program. */
+/** Those that a client on this machine reaches by itself; a tunnel lasts only as long as this program. */
 export const reachable = (members: readonly Access[], endpoint = endpointOf): readonly Place[] =>
   members.flatMap((member) => {
     const way = endpoint(member);
-    return way === null || way.via === 'exec' ? [] : [{ name: member.member.name, host: way.host, port: way.port }];
+    return way === null || isTunnel(way.via) ? [] : [{ name: member.member.name, host: way.host, port: way.port }];
   });
 
 /** Those that have a service's name in their network, and the port there. */

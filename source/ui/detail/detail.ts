@@ -126,6 +126,7 @@ function tableLines(title: string, table: Table, filter: Filter, width: number, 
 const ways = {
   published: 'through its published port',
   address: "at its container's address",
+  ssh: 'by a port that ssh forwards',
   exec: 'through the engine (exec)',
 } as const;
 

@@ -1,5 +1,7 @@
 import { age, bytes, duration, percent } from '../../base/format.ts';
+import { serviceAt } from '../../base/topology.ts';
 import type { View } from '../../monitor/types.ts';
+import { hostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow } from '../../stack/report.ts';
 import { isWatched } from '../../stack/verdict.ts';
 import { fiveMinutes, type Pane, sinceView } from '../../systems/kit/pane.ts';
@@ -22,6 +24,7 @@ export const containersPane: Pane = {
     const rows = keep(filter, withNames(kept), matchText);
     const running = all.filter((row) => row.state === 'running').length;
     const hidden = all.length - kept.length;
+    const hosts = hostTolerance(view.report);
     const table = (shown: readonly Row[]) =>
       section({
         columns: columnsFor(view),
@@ -35,6 +38,7 @@ export const containersPane: Pane = {
       level: !connected ? 'unknown' : all.some(inTrouble) ? 'degraded' : 'ok',
       facts: [
         span(running === all.length ? `${running} running` : `${running} of ${all.length} running`),
+        hosts === null ? null : span(hosts),
         hidden > 0 ? span(`${hidden} stopped hidden`, 'faint') : null,
       ].filter((fact) => fact !== null),
       sections: [table(rows)],
@@ -52,7 +56,7 @@ export const containersPane: Pane = {
 };
 
 const matchText = (row: Row): string =>
-  `${row.shownName} ${row.name} ${row.state} ${row.health} ${row.image} ${row.role ?? ''}`;
+  `${row.shownName} ${row.name} ${row.state} ${row.health} ${row.image} ${row.role ?? ''} ${row.host ?? ''}`;
 
 /** What a container is told from the others by: containers without a name are not all the same. */
 export const keyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
@@ -71,18 +75,24 @@ const isDone = ({ role, state, exitCode }: ContainerRow): boolean =>
 
 /** The Compose service says enough where it is the only one of its name. */
 function withNames(rows: readonly ContainerRow[]): readonly Row[] {
-  const uses = new Map<string, number>();
-  for (const { service } of rows) if (service !== null) uses.set(service, (uses.get(service) ?? 0) + 1);
-  return rows.map((row) => ({
-    ...row,
-    shownName: row.service !== null && uses.get(row.service) === 1 ? row.service : row.name || row.id.slice(0, 12),
-  }));
+  const uses = Map.groupBy(rows, serviceAt);
+  return rows.map((row) => {
+    const service = serviceAt(row);
+    return {
+      ...row,
+      shownName: service !== null && uses.get(service)?.length === 1 ? service : row.name || row.id.slice(0, 12),
+    };
+  });
 }
 
 function troubleOf(row: ContainerRow, view: View, now: number): readonly Span[] | null {
-  const { engine } = view.report;
-  if (engine.state === 'reconnecting') {
-    const since = view.snapshot.at - view.snapshot.engine.since + sinceView(view, now);
+  const { engine } = view.snapshot;
+  const lost =
+    engine.state === 'reconnecting'
+      ? engine
+      : engine.hosts?.find(({ name, problem }) => name === row.host && problem !== null);
+  if (lost !== undefined) {
+    const since = view.snapshot.at - lost.since + sinceView(view, now);
     return [span(`as of ${duration(since)} ago`, 'faint')];
   }
   if (row.state === 'missing') return [span('✖ its container is gone', 'strong'), span('✖ gone', 'strong')];
@@ -107,6 +117,17 @@ const shareOfLimit = (row: ContainerRow): number | null =>
     ? null
     : (row.memoryBytes / row.memoryLimitBytes) * 100;
 
+const hostColumn: Column<Row> = {
+  id: 'host',
+  title: 'HOST',
+  kind: 'identity',
+  width: 5,
+  grows: { by: 'content', max: 16 },
+  keep: 75,
+  cell: (row) => clean(row.host ?? '–'),
+  sort: (row) => row.host ?? null,
+};
+
 function columnsFor(view: View): readonly Column<Row>[] {
   return [
     {
@@ -120,6 +141,7 @@ function columnsFor(view: View): readonly Column<Row>[] {
       sort: (row) => row.shownName,
     },
     { id: 'state', title: 'STATE', kind: 'identity', width: 11, keep: 90, cell: stateCell, sort: (row) => row.state },
+    ...(view.report.hosts === undefined ? [] : [hostColumn]),
     {
       id: 'health',
       title: 'HEALTH',

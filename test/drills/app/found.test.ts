@@ -1,6 +1,7 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { findApps } from '../../../source/drills/app/found.ts';
+import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { seeing } from '../../actions/fake-means.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
@@ -30,6 +31,7 @@ test('ports that clients of the databases publish are asked by GET alone, each w
   const engine = {
     address: 'unix:///run/docker.sock',
     local: true,
+    machine: thisMachine(),
     list: async () =>
       names.map((name) => ({
         container: container(name, null),

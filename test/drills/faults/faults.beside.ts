@@ -26,7 +26,7 @@ let ground: FaultGround;
 beforeAll(async () => {
   await ensureImages();
   engine = await connectEngine({ host: null, env: process.env });
-  await ensureNettools({ address: engine.address, host: null, env: process.env, project, onStep: () => {} });
+  await ensureNettools({ engine, env: process.env, project, onStep: () => {} });
   ids = await bringUp();
   const access = (['victim', 'peer'] as const).map((name) => ({
     member: { name, system: 'redis' as const, container: `paws-top-faults-${name}`, aliases: [] },

@@ -36,7 +36,7 @@ beforeAll(async () => {
   // Nobody may have started the engine yet.
   await ensureImages();
   engine = await connectEngine({ host: null, env });
-  await ensureNettools({ address: engine.address, host: null, env, project: name, onStep: () => {} });
+  await ensureNettools({ engine, env, project: name, onStep: () => {} });
   await removeAll();
   const IPAM = { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24` }] };
   await docker.createNetwork({ Name: name, IPAM, Labels: { [name]: '' } });

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
+import { clientEnvironment } from '../../../source/engine/client.ts';
 import { createRun, type Run } from '../../../source/engine/run.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
 import { advice } from '../../../source/engine/setup/setup-advice.ts';
@@ -263,7 +264,8 @@ test('a dockerd that never answers is given up', async () => {
   expect(said).toEqual(['a dockerd is starting already; waiting for it']);
 });
 
-const engine = { address: 'unix:///x.sock', close: () => {} } as Engine;
+const place = { address: 'unix:///x.sock', source: 'usual place', certificates: null };
+const engine = { clientEnvironment: () => clientEnvironment(place, null), close: () => {} } as Engine;
 const unanswered = async (): Promise<Engine> => {
   throw new StackError('no-engine', 'no container engine answers');
 };

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { toDetails } from '../../../source/engine/details.ts';
+import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { discover } from '../../../source/systems/find/discovery.ts';
 import { captured, containerWith, fullStack } from '../../engine/containers.ts';
@@ -14,6 +15,8 @@ function engineWith(files: Record<string, string> = {}, parts: Partial<Engine> =
     reads,
     address: 'unix:///var/run/docker.sock',
     local: true,
+    machine: thisMachine(),
+    clientEnvironment: async () => ({}),
     version: unused,
     skew: unused,
     ping: unused,

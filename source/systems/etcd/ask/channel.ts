@@ -1,6 +1,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Channel, credentials } from '@grpc/grpc-js';
+import { isTunnel } from '../../../base/topology.ts';
 import type { Endpoint, Tls } from '../../../engine/types.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
@@ -71,7 +72,7 @@ function handshake(plain: Socket, host: string, tls: Tls, hold: (socket: Socket)
  * listener is ours and always there, so it is not knocked at.
  */
 export function knock(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
-  if (endpoint.via === 'exec') return Promise.resolve();
+  if (isTunnel(endpoint.via)) return Promise.resolve();
   return new Promise((resolve, reject) => {
     const socket = connect({ host: endpoint.host, port: endpoint.port, signal });
     socket.once('error', reject);

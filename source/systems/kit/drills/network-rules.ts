@@ -8,6 +8,7 @@ import { StackError } from '../../../base/errors.ts';
 const cutChain = 'PAWS-TOP-CUT';
 const lossChain = 'PAWS-TOP-LOSS';
 const macChain = 'PAWS-TOP-MAC';
+const hostChain = 'PAWS-TOP-HOST';
 const delayQueue = '7a07';
 const rateQueue = '7a08';
 
@@ -52,7 +53,7 @@ export function cutScript(places: readonly Place[]): string {
     addresses.find((address) => !isIPv4(address) && !isIPv6(address)) ?? macs.find((mac) => !macPattern.test(mac));
   if (wrong !== undefined) throw new StackError('internal', `${wrong} is no address`);
   const restore = (variants: string, some: readonly string[]) => {
-    const rules = some.flatMap((address) => [`-s ${address} -j DROP`, `-d ${address} -j DROP`]);
+    const rules = dropping(some);
     return some.length === 0 ? 'true' : `restore ${cutChain} "$${variants}" '${inChain(cutChain, rules)}'`;
   };
   const [four, six] = [restore('ipv4', addresses.filter(isIPv4)), restore('ipv6', addresses.filter(isIPv6))];
@@ -65,6 +66,25 @@ export function cutScript(places: readonly Place[]): string {
   return `${applying}${byCard}${four} && ${six} && applied`;
 }
 const macPattern = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i;
+
+/**
+ * For a machine's own namespace: nothing to or from these addresses, nor passed on to its containers, but for the TCP ports by
+ * which this is undone.
+ */
+export function hostCutScript(addresses: readonly string[], doors: readonly number[]): string {
+  const spared = [...new Set(doors)].flatMap((port) => [
+    `-p tcp --dport ${port} -j RETURN`,
+    `-p tcp --sport ${port} -j RETURN`,
+  ]);
+  const restore = (variants: string, some: readonly string[]) =>
+    some.length === 0
+      ? 'true'
+      : `restore ${hostChain} "$${variants}" '${inChain(hostChain, [...spared, ...dropping(some)])}' 'INPUT OUTPUT FORWARD'`;
+  return `${applying}${restore('ipv4', addresses.filter(isIPv4))} && ${restore('ipv6', addresses.filter(isIPv6))} && applied`;
+}
+
+const dropping = (addresses: readonly string[]): readonly string[] =>
+  addresses.flatMap((address) => [`-s ${address} -j DROP`, `-d ${address} -j DROP`]);
 
 /** Every packet is dropped by chance, each way by itself; what the member says to itself is not. */
 export function lossScript(percent: number): string {
@@ -104,19 +124,25 @@ done
 applied`;
 }
 
-/** Takes all of the above away, whichever program it was made with; prints `cleared` when there was something. */
-export const clearScript = `${applying}
+/** Takes chains away, whichever program they were made with; prints `cleared` when there was something. */
+const unchaining = (chains: string): string => `${applying}
 for variant in $ipv4 $ipv6; do
   # Asking for the older program's tables would make them.
   case $variant in *-legacy) grep -qs filter /proc/net/\${variant%tables-legacy}_tables_names || continue ;; esac
-  for chain in ${cutChain} ${lossChain} ${macChain}; do
+  for chain in ${chains}; do
     $variant -w 5 -S $chain >/dev/null 2>&1 || continue
-    for hook in INPUT OUTPUT; do
+    for hook in INPUT OUTPUT FORWARD; do
       while $variant -w 5 -D $hook -j $chain 2>/dev/null; do :; done
     done
     $variant -w 5 -F $chain && $variant -w 5 -X $chain && echo cleared
   done
-done
+done`;
+
+export const clearHostScript = `${unchaining(hostChain)}
+true`;
+
+/** All that was done in a member's namespace. */
+export const clearScript = `${unchaining(`${cutChain} ${lossChain} ${macChain}`)}
 for link in $(outer); do
   for handle in ${delayQueue} ${rateQueue}; do
     tc qdisc show dev $link root | grep -q " $handle: " && tc qdisc del dev $link root handle $handle: && echo cleared

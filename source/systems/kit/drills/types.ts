@@ -17,7 +17,12 @@ export type Fault =
   /** The postgres process inside the container, not the container. */
   | { readonly kind: 'crash' }
   /** Firewall rules in the member's network namespace cut it from these members (`all`: of the stack); the host's way stays. */
-  | { readonly kind: 'partition'; readonly from: 'all' | readonly System[] }
+  | {
+      readonly kind: 'partition';
+      readonly from: 'all' | readonly System[];
+      /** By rules of this machine instead, which is cut from the other hosts as a whole. */
+      readonly host?: string;
+    }
   /** Taken off its networks: nobody reaches it. */
   | { readonly kind: 'isolate' }
   | { readonly kind: 'delay'; readonly ms: number; readonly jitterMs: number }
@@ -120,6 +125,8 @@ export type Undo =
     }
   /** Our firewall chain and queue in the container's network namespace. */
   | { readonly op: 'clear-network'; readonly container: string; readonly name: string }
+  /** Our firewall chain on the machine of the engine with this address. */
+  | { readonly op: 'clear-host'; readonly engine: string; readonly name: string }
   /** What a planned Redis switchover, or a change of profile, changes for a while. */
   | ActionUndo
   | { readonly op: 'clean-ledger'; readonly name: string; readonly system: Measured; readonly run: string };

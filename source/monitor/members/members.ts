@@ -1,10 +1,11 @@
-import { judge, neverRead, nextChange, type Reading } from '../base/reading.ts';
-import type { Container, Member, System } from '../base/topology.ts';
-import type { Access } from '../engine/types.ts';
-import { questionsOf } from '../systems/by-system.ts';
-import type { Members } from '../systems/systems.ts';
+import { judge, neverRead, nextChange, type Reading } from '../../base/reading.ts';
+import { type Container, isTunnel, type Member, type System } from '../../base/topology.ts';
+import type { Access } from '../../engine/types.ts';
+import { questionsOf } from '../../systems/by-system.ts';
+import type { Members } from '../../systems/systems.ts';
+import type { openProbe, Question } from '../probes.ts';
+import type { CutOff } from './cut-off.ts';
 import { createPoller, type Poller } from './poller.ts';
-import type { openProbe, Question } from './probes.ts';
 
 /** Opens the probe of one system to one member. */
 export type OpenProbe = typeof openProbe;
@@ -14,14 +15,19 @@ type Pollers = ReadonlyMap<string, Poller<unknown>>;
 type Entry = { readonly access: Access; readonly key: string; readonly pollers: Pollers };
 
 /** Everybody who is asked, over ways that follow what discovery says. */
-export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => number) {
+export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => number, cutOff: CutOff) {
   const entries = new Map<string, Entry>();
   const idOf = (member: Member): string => `${member.system}:${member.name}`;
 
   function open(access: Access, before: Entry | undefined): Entry {
     const questions = questionsOf(access.member.system);
     const poller = (question: Question) =>
-      createPoller<unknown>(() => ask(question, access, deadlineMs), now, before?.pollers.get(question)?.attempts);
+      createPoller<unknown>(
+        () => ask(question, access, deadlineMs),
+        now,
+        before?.pollers.get(question)?.attempts,
+        () => cutOff(access),
+      );
     return {
       access,
       key: JSON.stringify(access),
@@ -75,9 +81,11 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
       return own.map((member) => {
         const entry = entries.get(idOf(member));
         const present = member.container === '' || isUp(containers.get(member.container));
+        const cut = entry && cutOff(entry.access);
         const readings = questionsOf(system).map(({ question, key }): [string, Reading<unknown>] => {
           const poller = entry?.pollers.get(question);
-          const reading = poller === undefined ? neverRead : judge(poller.attempts, at, intervalMs, present);
+          const attempts = poller && cut ? { ...poller.attempts, problem: cut } : poller?.attempts;
+          const reading = attempts === undefined ? neverRead : judge(attempts, at, intervalMs, present);
           return [key, reading];
         });
         return {
@@ -91,6 +99,13 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
         };
       }) as unknown as Members[System];
     },
+    /** Whether somebody is silent at the end of a tunnel: it may be the tunnel. */
+    isTunnelSilent: (): boolean =>
+      [...entries.values()].some(
+        ({ access, pollers }) =>
+          isTunnel(access.endpoint?.via) &&
+          [...pollers.values()].some(({ attempts }) => attempts.problem?.kind === 'timeout'),
+      ),
     /** When the next reading changes by age alone, epoch ms; null: never. */
     nextChange(at: number, intervalMs: number): number | null {
       const changes = [...entries.values()]

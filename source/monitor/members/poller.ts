@@ -1,6 +1,6 @@
-import { toProblem } from '../base/errors.ts';
-import type { Attempts } from '../base/reading.ts';
-import type { Probe } from '../systems/kit/probe.ts';
+import { type Problem, toProblem } from '../../base/errors.ts';
+import type { Attempts } from '../../base/reading.ts';
+import type { Probe } from '../../systems/kit/probe.ts';
 
 /** Asks one member again and again; remembers the last good answer and the last failure. */
 export type Poller<T> = {
@@ -17,11 +17,13 @@ const nothing = { value: null, at: null, tookMs: null, problem: null };
  * @param open opens the probe, on first use and whenever it could not be opened before
  * @param now epoch ms
  * @param before what was known of the same member over an earlier way to it
+ * @param cutOff why a failure is not the member's
  */
 export function createPoller<T>(
   open: () => Promise<Probe<T>>,
   now: () => number,
   before: Attempts<T> = nothing,
+  cutOff: () => Problem | null = () => null,
 ): Poller<T> {
   let attempts = before;
   let probe: Probe<T> | null = null;
@@ -36,7 +38,7 @@ export function createPoller<T>(
       const value = await probe.ask();
       attempts = { value, at: now(), tookMs: now() - started, problem: null };
     } catch (error) {
-      attempts = { ...attempts, problem: toProblem(error, now() - started) };
+      attempts = { ...attempts, problem: cutOff() ?? toProblem(error, now() - started) };
     }
   }
 

@@ -1,0 +1,55 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { StackError } from '../base/errors.ts';
+import { candidates, hostsIn, joinHosts, projectFileNames } from '../engine/address.ts';
+import { surroundings } from '../engine/surroundings.ts';
+import type { Flags } from './flags.ts';
+
+/** What Compose does, it does on one engine. */
+const ofOneHost: readonly (string | null)[] = ['up', 'down', 'profile'];
+const withoutEngine: readonly (string | null)[] = ['replay', 'keys'];
+
+/**
+ * The flags with the engines that are meant: those of `--host`, else those of the project's file in this folder. With a terminal
+ * ssh logs in now, while it can still ask. @throws StackError `usage`: an address that is none would be tried for ever
+ */
+export async function withHosts(flags: Flags, command: string | null, env: NodeJS.ProcessEnv): Promise<Flags> {
+  if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
+  const isLive = flags.from === undefined && !withoutEngine.includes(command);
+  const host = flags.host ?? (isLive && !ofOneHost.includes(command) ? await hostsOfProject(env) : undefined);
+  const named = host === undefined ? [] : hostsIn(host);
+  if (named.length > 1 && ofOneHost.includes(command)) {
+    throw new StackError('usage', `${command} works on one host at a time: give one --host`);
+  }
+  const places = host === undefined ? unnamed(env) : named.flatMap((one) => candidates(one, surroundings(env)));
+  const far = places.filter(({ address }) => address.startsWith('ssh://'));
+  if (isLive && far.length > 0 && process.stdin.isTTY) {
+    const { lineTo } = await import('../engine/ssh/line.ts');
+    // One after the other, or their questions would mix.
+    for (const { address } of far) await lineTo(address, env).open(true).catch(toldByConnecting);
+  }
+  return { ...flags, host };
+}
+
+function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {
+  try {
+    return candidates(null, surroundings(env));
+  } catch (error) {
+    toldByConnecting(error);
+    return [];
+  }
+}
+
+/** Each command has its own words and exit code for an engine that is not there. */
+function toldByConnecting(error: unknown): void {
+  if (!(error instanceof StackError)) throw error;
+}
+
+async function hostsOfProject(env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  const path = projectFileNames.map((name) => resolve(name)).find(existsSync);
+  if (path === undefined) return undefined;
+  const text = await (await import('../engine/text-file.ts')).readText(path);
+  if (!/^[^#\r\n]*\bhosts["']?\s*:/m.test(text)) return undefined;
+  const { hosts } = (await import('../engine/project-file.ts')).parseProjectFile(text, path, env);
+  return hosts === undefined ? undefined : joinHosts(hosts);
+}

@@ -1,0 +1,72 @@
+import { PassThrough } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { atHost } from '../../base/topology.ts';
+import type { Engine, EngineEvent } from '../types.ts';
+import { type Host, unlessOurs } from './host.ts';
+
+const retryMs = 1_000;
+
+/** By our clock, since each host has its own. */
+const asOurs = (event: EngineEvent, host: Host, aheadMs: number): EngineEvent => ({
+  ...event,
+  name: event.name && atHost(event.name, host.view().name),
+  at: event.at - aheadMs,
+});
+
+/** The events of all hosts as one stream, which is lost with the last of them. `opened`: again when one goes or comes back. */
+export async function* eventsOf(
+  hosts: readonly Host[],
+  stopped: AbortSignal,
+  opened: () => void,
+): AsyncGenerator<EngineEvent> {
+  const ended = new AbortController();
+  const signal = AbortSignal.any([stopped, ended.signal]);
+  const all = new PassThrough({ objectMode: true, signal });
+  const awaited = new Set(hosts.filter((host) => host.view().problem === null));
+
+  function changed(host: Host): void {
+    if (signal.aborted) return;
+    awaited.delete(host);
+    if (hosts.every((one) => one.view().problem !== null)) all.destroy(allLost(hosts));
+    else if (awaited.size === 0) opened();
+  }
+
+  async function listen(host: Host, engine: Engine): Promise<void> {
+    const until = AbortSignal.any([signal, host.standing()]);
+    const { ms } = await engine.skew();
+    for await (const event of engine.events(until, () => changed(host))) all.write(asOurs(event, host, ms));
+  }
+
+  async function follow(host: Host): Promise<void> {
+    while (!signal.aborted) {
+      if ((await host.engine().catch(unlessOurs)) !== null) {
+        await host.tried((engine) => listen(host, engine));
+        changed(host);
+      }
+      await sleep(retryMs, undefined, { signal });
+    }
+  }
+
+  for (const host of hosts) follow(host).catch((error: Error) => all.destroy(error));
+  try {
+    yield* all;
+  } catch (error) {
+    if (!stopped.aborted) throw error;
+  } finally {
+    ended.abort();
+  }
+}
+
+export async function happenedOn(hosts: readonly Host[], since: number, until: number): Promise<EngineEvent[]> {
+  const each = hosts.map((host) =>
+    host.tried(async (engine) => {
+      const { ms } = await engine.skew();
+      return (await engine.happened(since + ms, until + ms)).map((event) => asOurs(event, host, ms));
+    }),
+  );
+  return (await Promise.all(each)).flatMap((events) => events ?? []).sort((a, b) => a.at - b.at);
+}
+
+export const allLost = (hosts: readonly Host[]): StackError =>
+  new StackError('no-engine', [...new Set(hosts.map((host) => host.view().problem?.message))].join('; '));

@@ -1,0 +1,177 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { patience } from '../../base/patience.ts';
+import { atHost } from '../../base/topology.ts';
+import { hostIn, joinHosts } from '../address.ts';
+import type { ContainerDetails, Control, Engine, UsageSampler } from '../types.ts';
+import { allLost, eventsOf, happenedOn } from './events.ts';
+import { createHost, type Host, unlessOurs } from './host.ts';
+
+/** So long after the first, the others are waited for; who is later joins when it answers. */
+const stragglerMs = 3_000;
+
+/**
+ * Several engines as one: their containers are called `NAME@HOST`, and each call goes to the engine that has the container.
+ * @throws StackError `no-engine` where none of them answers
+ */
+export async function joinEngines(
+  addresses: readonly string[],
+  connect: (address: string) => Promise<Engine>,
+): Promise<Engine> {
+  const hosts: readonly Host[] = addresses.map((address, index) =>
+    createHost(
+      address,
+      () => connect(address),
+      (own) =>
+        [own.replace(/^([^\d.][^.]*)\..*/, '$1'), hostIn(address) ?? own].find((name) =>
+          hosts.every(({ known }) => known.name !== name),
+        ) ?? `${own}-${index + 1}`,
+    ),
+  );
+  const connected = hosts.map((host) => host.engine());
+  await Promise.race([
+    Promise.all(connected.map((one) => one.catch(unlessOurs))),
+    Promise.any(connected).then(
+      () => sleep(stragglerMs * patience(), undefined, { ref: false }),
+      () => {}, // told below
+    ),
+  ]);
+  if (hosts.every((host) => host.last() === null)) throw allLost(hosts);
+  return joined(hosts);
+}
+
+function joined(hosts: readonly Host[]): Engine {
+  const hostOf = (id: string): Host | undefined => hosts.find(({ known }) => known.containers.has(id));
+
+  /** Of those that answer. */
+  async function onAll<T>(ask: (engine: Engine, host: Host) => Promise<T>): Promise<readonly T[]> {
+    const answers = await Promise.all(hosts.map((host) => host.tried((engine) => ask(engine, host))));
+    if (answers.every((answer) => answer === null)) throw allLost(hosts);
+    return answers.filter((answer) => answer !== null);
+  }
+
+  async function inspectOn(host: Host, id: string): Promise<ContainerDetails | null> {
+    const found = await (await host.engine()).inspect(id);
+    if (found === null) host.known.containers.delete(id);
+    return found && keep(host, found);
+  }
+
+  /** Gone only where every host that may have it says so: a fault on a silent one is still to be undone. */
+  async function inspect(id: string): Promise<ContainerDetails | null> {
+    const known = hostOf(id);
+    if (known !== undefined) return ownerNow(id).then(() => inspectOn(known, id));
+    try {
+      return await Promise.any(hosts.map(async (host) => (await inspectOn(host, id)) ?? Promise.reject(null)));
+    } catch (error) {
+      const failure: unknown = (error as AggregateError).errors.find((one) => one !== null);
+      if (failure !== undefined) throw failure;
+      return null;
+    }
+  }
+
+  async function owner(id: string): Promise<Engine> {
+    const host = hostOf(id) ?? hostOf((await inspect(id))?.container.id ?? '');
+    if (host !== undefined) return host.engine();
+    throw new StackError('rejected', 'no host has that container', { cause: { statusCode: 404 } });
+  }
+
+  /** For surveys, which must not wait for a host that is known to be away. */
+  async function ownerNow(id: string): Promise<Engine> {
+    const host = hostOf(id);
+    if ((await host?.tried(async () => true)) === null) {
+      throw new StackError('no-engine', `host ${host?.view().name} does not answer`);
+    }
+    return owner(id);
+  }
+
+  return {
+    address: joinHosts(hosts.map(({ address }) => address)),
+    local: false,
+    machine: {
+      name: hosts.map((host) => host.view().name).join(','),
+      addresses: [],
+      door: null,
+      reach: async () => null,
+    },
+    hosts: {
+      views: () => hosts.map((host) => host.view()),
+      of: (id) => hostOf(id)?.last() ?? null,
+      all: () => Promise.all(hosts.map((host) => host.engine())),
+      at: async (address) => (await hosts.find((host) => host.address === address)?.engine()) ?? null,
+    },
+    clientEnvironment: async () => {
+      throw new StackError('precondition', 'Compose works on one host: start paws-top with one --host for this');
+    },
+    version: async () => [...new Set(await onAll((engine) => engine.version()))].join(', '),
+    skew: async () => ({ ms: 0, halfTripMs: 0 }),
+    ping: async () => void (await onAll((engine) => engine.ping())),
+    async list() {
+      await onAll(async (engine, host) => {
+        const found = await engine.list();
+        host.known.containers.clear();
+        for (const details of found) keep(host, details);
+      });
+      // One engine may have been named in two ways.
+      return hosts.flatMap((host) =>
+        [...host.known.containers].flatMap(([id, one]) => (hostOf(id) === host ? one : [])),
+      );
+    },
+    inspect,
+    events: (signal, opened) => eventsOf(hosts, signal, opened),
+    happened: (since, until) => happenedOn(hosts, since, until),
+    exec: async (id, ...rest) => (await ownerNow(id)).exec(id, ...rest),
+    processes: async (container) => (await ownerNow(container.id)).processes(container),
+    listening: async (container) => (await ownerNow(container.id)).listening(container),
+    peers: async (container) => (await ownerNow(container.id)).peers(container),
+    readFile: async (id, path) => (await ownerNow(id)).readFile(id, path),
+    logs: async (id, ...rest) => (await owner(id)).logs(id, ...rest),
+    usage: () => usageOn(hosts),
+    control: controlBy(owner),
+    close() {
+      for (const host of hosts) host.close();
+    },
+  };
+}
+
+function keep(host: Host, { container, ...rest }: ContainerDetails): ContainerDetails {
+  const { name } = host.view();
+  const details = { ...rest, container: { ...container, name: atHost(container.name, name), host: name } };
+  host.known.containers.set(container.id, details);
+  return details;
+}
+
+function usageOn(hosts: readonly Host[]): UsageSampler {
+  const samplers = new WeakMap<Engine, UsageSampler>();
+  return {
+    async sample(containers) {
+      const each = hosts.map((host) =>
+        host.tried((engine) => {
+          const sampler = samplers.get(engine) ?? engine.usage();
+          samplers.set(engine, sampler);
+          return sampler.sample(containers.filter(({ id }) => host.known.containers.has(id)));
+        }),
+      );
+      return new Map((await Promise.all(each)).flatMap((claims) => [...(claims ?? [])]));
+    },
+  };
+}
+
+function controlBy(owner: (id: string) => Promise<Engine>): Control {
+  const routed =
+    <Rest extends readonly unknown[], T>(pick: (control: Control) => (id: string, ...rest: Rest) => Promise<T>) =>
+    async (id: string, ...rest: Rest): Promise<T> =>
+      pick((await owner(id)).control)(id, ...rest);
+  return {
+    kill: routed(({ kill }) => kill),
+    stop: routed(({ stop }) => stop),
+    start: routed(({ start }) => start),
+    restart: routed(({ restart }) => restart),
+    pause: routed(({ pause }) => pause),
+    unpause: routed(({ unpause }) => unpause),
+    networksOf: routed(({ networksOf }) => networksOf),
+    disconnect: routed(({ disconnect }) => disconnect),
+    connect: routed(({ connect }) => connect),
+    runBeside: routed(({ runBeside }) => runBeside),
+    command: routed(({ command }) => command),
+  };
+}

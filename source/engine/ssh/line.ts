@@ -1,0 +1,139 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import type { Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { sshTarget } from '../address.ts';
+import { type FarSide, farSideIn, lookAround } from './far-side.ts';
+import { controlOf, isUp, type Master, startMaster } from './master.ts';
+
+/** The way to an engine by ssh: one login for the whole process, made again by whoever needs it after it was cut. */
+export type Line = {
+  /** @throws StackError `no-engine`, `not-permitted` */
+  open(mayAsk?: boolean): Promise<Opened>;
+  /** The port on 127.0.0.1 that leads to this address of the far machine; while the line is cut, the one that will. */
+  forward(host: string, port: number): Promise<number>;
+};
+
+/** `socket`: here, and the engine's. */
+type Opened = { readonly master: Master; readonly socket: string; readonly far: FarSide };
+
+const lines = new Map<string, Line>();
+const masters = new Map<string, Master>();
+const lentVariable = 'PAWS_TOP_SSH_LINES';
+
+export function lineTo(address: string, env: NodeJS.ProcessEnv): Line {
+  const line = lines.get(address) ?? createLine(address, env);
+  lines.set(address, line);
+  return line;
+}
+
+/** For a process of ours that outlives this one, and could ask nobody for a passphrase: its environment, and what it holds open. */
+export function lendLines(): { readonly env: Readonly<Record<string, string>>; readonly tethers: readonly Writable[] } {
+  const up = [...masters].filter(([, master]) => isUp(master) && master.tether?.destroyed === false);
+  const folders = Object.fromEntries(up.map(([address, { folder }]) => [address, folder]));
+  return {
+    env: up.length === 0 ? {} : { [lentVariable]: JSON.stringify(folders) },
+    tethers: up.flatMap(([, { tether }]) => tether ?? []),
+  };
+}
+
+/** Members are found within moments of each other, and one call forwards them all. */
+const gatherMs = 15;
+/** sshd and fail2ban lock out who is refused again and again. */
+const afterRefusalMs = 120_000;
+
+function createLine(address: string, env: NodeJS.ProcessEnv): Line {
+  const lent = (JSON.parse(env[lentVariable] ?? '{}') as Record<string, string>)[address];
+  if (lent !== undefined) masters.set(address, { folder: lent, tether: null });
+  /** By `[host]:port` there. */
+  const ports = new Map<string, Promise<number>>();
+  let opened: Opened | null = null;
+  let opening: Promise<Opened> | null = null;
+  let gathered: { readonly targets: string[]; readonly ports: Promise<readonly number[]> } | null = null;
+
+  async function connect(mayAsk: boolean): Promise<Opened> {
+    const before = masters.get(address);
+    const master = before !== undefined && isUp(before) ? before : await startMaster(address, env, mayAsk);
+    masters.set(address, master);
+    const far = farSideIn((await through(master, env, ['-T', 'there', 'sh'], lookAround)).output);
+    const there = sshTarget(address).socket ?? far.socket;
+    if (there === null && far.closed !== null) {
+      master.tether?.destroy(); // a group counts from the next login on
+      throw new StackError('not-permitted', `${far.closed} is closed to that user`);
+    }
+    const socket = join(master.folder, `${process.pid}.sock`);
+    if (!(await forwarded(master, env, [`${socket}:${there ?? '/var/run/docker.sock'}`]))) throw cut();
+    opened = { master, socket, far };
+    // Who has an address from before goes on with it; where one is taken by now, the next survey has others.
+    const known = await Promise.all([...ports].map(async ([target, port]) => spec(await port, target)));
+    if (known.length > 0 && !(await forwarded(master, env, known))) ports.clear();
+    return opened;
+  }
+
+  async function forwardAll(targets: readonly string[]): Promise<readonly number[]> {
+    await sleep(gatherMs);
+    gathered = null;
+    // Between our look and ssh's bind a port can go to somebody else.
+    for (let tries = 0; tries < 3; tries++) {
+      const free = await freePorts(targets.length);
+      const specs = targets.map((target, index) => spec(free[index] ?? 0, target));
+      if (opened === null || !isUp(opened.master) || (await forwarded(opened.master, env, specs))) return free;
+    }
+    for (const target of targets) ports.delete(target);
+    throw cut();
+  }
+
+  return {
+    async open(mayAsk = false) {
+      if (opening !== null) return opening;
+      if (opened !== null && isUp(opened.master)) return opened;
+      const over = (): void => {
+        opening = null;
+      };
+      opening = connect(mayAsk);
+      opening.then(over, ({ message }: Error) =>
+        /not let in|host key/.test(message) ? setTimeout(over, afterRefusalMs).unref() : over(),
+      );
+      return opening;
+    },
+    forward(host, port) {
+      const target = `[${host}]:${port}`;
+      const known = ports.get(target);
+      if (known !== undefined) return known;
+      const targets = gathered?.targets ?? [];
+      gathered ??= { targets, ports: forwardAll(targets) };
+      const index = targets.push(target) - 1;
+      const own = gathered.ports.then((all) => all[index] ?? 0);
+      ports.set(target, own);
+      return own;
+    },
+  };
+}
+
+const spec = (port: number, target: string): string => `127.0.0.1:${port}:${target}`;
+const cut = (): StackError => new StackError('no-engine', 'ssh forwards nothing: the line was cut');
+
+const forwarded = async (master: Master, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
+  (await through(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).isDone;
+
+/** Over the login that stands and no other: where that has gone ssh would dial by itself, were it not for the ProxyCommand. */
+function through(master: Master, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
+  const all = ['-F', '/dev/null', '-S', controlOf(master), '-o', 'ProxyCommand=false', ...argv];
+  return new Promise<{ readonly isDone: boolean; readonly output: string }>((resolve) => {
+    const child = execFile('ssh', all, { env, timeout: 20_000 }, (error, output) =>
+      resolve({ isDone: error === null, output }),
+    );
+    child.stdin?.on('error', () => {}).end(input); // it has ended unread, which its exit tells
+  });
+}
+
+async function freePorts(count: number): Promise<readonly number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return ports;
+}

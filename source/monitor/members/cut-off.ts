@@ -1,0 +1,20 @@
+import type { Problem } from '../../base/errors.ts';
+import { type Container, isTunnel } from '../../base/topology.ts';
+import type { Access } from '../../engine/types.ts';
+import type { EngineView } from '../../stack/snapshot.ts';
+
+/** Why a member can't be asked, where it is our own way that is broken: what that answers is not the member's word. */
+export type CutOff = (access: Access) => Problem | null;
+
+export const cutOffBy =
+  (
+    seen: () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> },
+  ): CutOff =>
+  ({ endpoint, member }) => {
+    if (!isTunnel(endpoint?.via)) return null;
+    const { view, containers } = seen();
+    const host = view?.hosts?.find(({ name }) => name === containers.get(member.container)?.host);
+    if (view?.state === 'connected' && host?.problem == null) return null;
+    const message = `${host === undefined ? 'its engine' : `host ${host.name}`} does not answer`;
+    return { kind: 'unreachable', message, cause: null, tookMs: null };
+  };

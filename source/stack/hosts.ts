@@ -1,0 +1,59 @@
+import { duration, list, plain } from '../base/format.ts';
+import { because } from '../base/member-reasons.ts';
+import { byName } from '../base/topology.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+import { clustersIn } from './clusters.ts';
+import type { Difference } from './differences.ts';
+import type { HostRow, Reason, Report, RowReading } from './report.ts';
+import type { Snapshot } from './snapshot.ts';
+
+/** The report with its hosts, where there are several. */
+export function withHosts(report: Report, { engine }: Snapshot): Report {
+  const views = new Map((engine.hosts ?? []).map((view) => [view.name, view]));
+  const names = new Set([...views.keys(), ...report.containers.flatMap(({ host }) => host ?? [])]);
+  if (names.size < 2) return report;
+  const hosts = [...names].map((name): HostRow => {
+    const problem = views.get(name)?.problem ?? null;
+    const own = new Set(report.containers.flatMap((row) => (row.host === name ? row.name : [])));
+    const state = problem === null ? engine.state : 'reconnecting';
+    const mayLose = state === 'connected' && isSpare(own, report);
+    return { name, state, ...(problem === null ? {} : { error: problem.message }), containers: own.size, mayLose };
+  });
+  return { ...report, hosts: hosts.sort(byName) };
+}
+
+/** No cluster has more of its working members there than it can lose, whichever they are; of proxies one is enough. */
+const isSpare = (containers: ReadonlySet<string>, report: Report): boolean =>
+  systemNames.every((system) =>
+    clustersIn(report, system).every(({ report: part }) => {
+      const working = (part.members as readonly RowReading[]).filter(({ reading }) => reading !== 'absent');
+      const there = working.filter(({ container }) => containers.has(container)).length;
+      return there === 0 || there <= ((systems[system] as System).canLose?.(part) ?? working.length - 1);
+    }),
+  );
+
+/** `may lose host b`; null where there is but one. */
+export function hostTolerance({ hosts }: Report): string | null {
+  if (hosts === undefined) return null;
+  const spare = hosts.flatMap(({ name, mayLose }) => (mayLose ? plain(name) : []));
+  if (spare.length === hosts.length) return 'may lose any one host';
+  return spare.length === 0 ? 'may lose no host' : `may lose host ${list(spare).replace(' and ', ' or ')}`;
+}
+
+/** A silent engine says nothing of what runs on it. */
+export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
+  (engine.hosts ?? []).flatMap(({ name, since, problem }) => {
+    if (problem === null) return [];
+    const silent = duration(Math.max(0, at - since));
+    return because('engine', 'unknown', null, plain(`host ${name} has not answered for ${silent}: ${problem.message}`));
+  });
+
+export const hostDifferences = (previous: Report, next: Report): readonly Difference[] =>
+  (previous.engine.state === next.engine.state ? (next.hosts ?? []) : []).flatMap(({ name, state, error = '' }) => {
+    if ((previous.hosts?.find((host) => host.name === name)?.state ?? state) === state) return [];
+    const back = state === 'connected';
+    const text = plain(back ? `host ${name} answers again` : `host ${name} lost: ${error}`);
+    return { source: 'docker', system: 'engine', subject: null, level: back ? 'good' : 'bad', text };
+  });
