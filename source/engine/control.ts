@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import { outputOf } from './demux.ts';
-import type { RawInspect } from './details.ts';
+import { isPodmans, type RawInspect } from './details.ts';
 import { getJson, isNotFound, send, sendForStream, withDeadline } from './request.ts';
 import type { Control, NetworkSettings } from './types.ts';
 
@@ -127,13 +127,15 @@ const strandedMs = 1_500;
 /** Where a container is on its networks, as configured. Being on the host's network, or on none, is not a place. */
 function toNetworkSettings(raw: RawInspect): readonly NetworkSettings[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
+  // Podman does not tell whether an address is static, so it gets back whichever it has.
+  const kept = (address: string | undefined) => (isPodmans(raw) && address) || null;
   return Object.entries(raw.NetworkSettings?.Networks ?? {})
     .filter(([network]) => network !== 'host' && network !== 'none')
     .map(([network, endpoint]) => ({
       network,
-      ipv4: endpoint?.IPAMConfig?.IPv4Address || null,
-      ipv6: endpoint?.IPAMConfig?.IPv6Address || null,
-      aliases: (endpoint?.Aliases ?? []).filter((alias) => alias !== shortId),
+      ipv4: endpoint?.IPAMConfig?.IPv4Address || kept(endpoint?.IPAddress),
+      ipv6: endpoint?.IPAMConfig?.IPv6Address || kept(endpoint?.GlobalIPv6Address),
+      aliases: [...new Set(endpoint?.Aliases)].filter((alias) => alias !== shortId),
       links: endpoint?.Links ?? [],
     }));
 }

@@ -13,7 +13,7 @@ import { measureSkew } from './skew.ts';
 import { firstEntry } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
 import type { ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
-import { usageSampler } from './usage.ts';
+import { hasCgroup2, unmeasured, usageSampler } from './usage.ts';
 
 const deadlineMs = 5000;
 const inspectDeadlineMs = 2000;
@@ -180,6 +180,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
     readFile,
     logs,
     usage: () => {
+      if (local && rootless && !hasCgroup2()) return unmeasured;
       const sampler = usageSampler(docker, local);
       samplers.push(sampler);
       return sampler;

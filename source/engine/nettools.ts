@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { baseKind, ensureBaseImage } from './compose/base-image.ts';
 import { findCompose, openComposeProject } from './compose/compose.ts';
-import { labelsOf } from './compose/images.ts';
+import { classicBuilder, labelsOf } from './compose/images.ts';
 import { contextHash, onlyStages } from './compose/images-context.ts';
 import { buildStep } from './compose/images-progress.ts';
 import { contextLabel } from './compose/shipped.ts';
@@ -47,7 +47,8 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
   const workFolder = stateDir(env, project);
   const base = await ensureBaseImage({ wanted, cli, run, machine: readMachine(env), workFolder, say: onStep, signal });
   onStep(`building ${nettoolsImage}`);
-  const making = { folder, base, hash, options: { signal, onLine: stepsTo(onStep) } };
+  const builder = (await cli(['version'], { signal })).stdout.includes('Podman') ? classicBuilder : {};
+  const making = { folder, base, hash, options: { signal, env: builder, onLine: stepsTo(onStep) } };
   const compose = await findCompose(run);
   const built = compose === null ? await byBuilder(cli, making) : await byCompose(run, compose.command, making);
   if (built.exitCode === 0) return;

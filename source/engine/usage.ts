@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import type { UsageClaim } from '../base/usage.ts';
@@ -74,6 +75,16 @@ export function usageSampler(
     },
   };
 }
+
+export const hasCgroup2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controllers');
+
+/** Under cgroup v1 rootless containers have no groups of their own: Podman 5.4 then tells, for each, what the whole session uses. */
+export const unmeasured: UsageSampler = {
+  sample: async (targets) =>
+    new Map(
+      targets.map(({ id }) => [id, new StackError('rejected', 'rootless containers need cgroup v2 to be measured')]),
+    ),
+};
 
 function readFiles(files: CgroupFiles): RawUsage {
   try {

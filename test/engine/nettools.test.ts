@@ -23,7 +23,7 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
       const found = { RepoTags: [image], Config: { Labels: { 'paws-top.context': world.label } } };
       return world.label === null ? answer(1, '[]') : answer(0, JSON.stringify([found]));
     }
-    if (line.startsWith('docker image inspect')) return answer(0);
+    if (line.startsWith('docker image inspect') || line === 'docker version') return answer(0);
     builds.push({ line, options });
     options.onLine?.('Step 3/7 : RUN apt-get update');
     return world.fails ? answer(1, '', 'first\nno space left') : answer(0);

@@ -1,9 +1,9 @@
 #!/bin/bash
 # The namespaces behind machine.ts. ROOM is an empty folder of the machine's own.
-#   machine.sh live ROOM NAME PROJECT   is the machine until its standard input ends, then clears up
-#   machine.sh in ROOM COMMAND…         runs inside it
-#   machine.sh online ROOM COMMAND…     runs on its files with the host's network
-#   machine.sh lend ROOM IMAGE…         copies the layers of the host's images to where its dockerd will look
+#   machine.sh live ROOM NAME PROJECT NODE   is the machine until its standard input ends, then clears up
+#   machine.sh in ROOM COMMAND…              runs inside it
+#   machine.sh online ROOM COMMAND…          runs on its files with the host's network
+#   machine.sh lend ROOM IMAGE…              copies the layers of the host's images to where its dockerd will look
 set -eu
 verb=$1 room=$2
 shift 2
@@ -48,6 +48,12 @@ boot)
   mknod -m 666 dev/net/tun c 10 200
   for top in $hierarchies; do mount --mkdir --bind "$top/$group" ".$top"; done
   for shared in /tmp "$2"; do mount --mkdir --bind "$shared" ".$shared"; done
+  # For every user, wherever the project and Node lie.
+  mount --mkdir --bind "$2" opt/paws-top
+  mount --mkdir --bind "${3%/*}" opt/node
+  rm -f usr/local/bin/paws-top
+  printf '#!/bin/sh\nexec /opt/node/node /opt/paws-top/dist/cli.js "$@"\n' >usr/local/bin/paws-top
+  chmod 755 usr/local/bin/paws-top
   # An overlay cannot lie on an overlay.
   for data in docker containers; do mount --mkdir --bind "$room/$data" var/lib/$data; done
   mkdir -p old run/lock run/sshd

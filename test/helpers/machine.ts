@@ -67,7 +67,7 @@ async function held(command: string, args: readonly string[]): Promise<[ChildPro
 export async function createMachine(name: string): Promise<Machine> {
   const room = mkdtempSync(join(tmpdir(), `paws-machine-${name}-`));
   chmodSync(room, 0o755);
-  const [, end] = await held('bash', [script, 'live', room, name, project]);
+  const [, end] = await held('bash', [script, 'live', room, name, project, process.execPath]);
   const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', room, ...argv];
   const run: Machine['run'] = (...argv) => output(inside(...argv));
   const machine: Machine = {
@@ -114,6 +114,13 @@ export async function createMachine(name: string): Promise<Machine> {
     },
   };
   return machine;
+}
+
+/** The command line of a shell in a machine, as a user has it: none of this run's variables, and `paws-top` as a command. */
+export function plainShell(text: string, user = 'root'): string[] {
+  const runtime = user === 'root' ? '' : `export XDG_RUNTIME_DIR=/run/user/${user}`;
+  const as = ['setpriv', '--reuid', user, '--regid', user, '--init-groups', '--reset-env'];
+  return [...as, 'bash', '-ec', `cd; export LANG=C.UTF-8; ${runtime}\n${text}`];
 }
 
 /** Pipes images of the host's into a command line such as `machine.inside('podman', 'load')`. */

@@ -1,0 +1,56 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { connectEngine } from '../../../source/engine/connect.ts';
+import { type RawInspect, toDetails } from '../../../source/engine/details.ts';
+import { toEvent } from '../../../source/engine/events.ts';
+import { httpEngine, standard } from '../http-engine.ts';
+// Recorded from Podman without systemd; `restarted` is of 4.3, checked once by hand before its restart.
+import answers from './answers.json' with { type: 'json' };
+
+const { restarted, events } = answers;
+const read = (event: object) => toEvent(JSON.stringify(event), () => 'redis3');
+
+test('a container that nobody checks has no health, instead of starting for ever', () => {
+  const now = vi.spyOn(Date, 'now');
+  onTestFinished(() => now.mockRestore());
+  const healthAfter = (ms: number, raw: RawInspect) => {
+    now.mockReturnValue(Date.parse(restarted.State.StartedAt) + ms);
+    return toDetails(raw).container.health;
+  };
+  expect(healthAfter(3_000, restarted)).toBe('starting');
+  expect(healthAfter(13_000, restarted)).toBe('none');
+  const Health = { Status: 'starting', Log: [{ Start: restarted.State.StartedAt }] };
+  expect(healthAfter(13_000, { ...restarted, State: { ...restarted.State, Health } })).toBe('starting');
+  expect(healthAfter(13_000, { ...restarted, HostnamePath: '/var/lib/docker/containers/a/hostname' })).toBe('starting');
+});
+
+test('a container is put back on its network with the address that it had', async () => {
+  let asked: unknown;
+  const { address } = await httpEngine({
+    ...standard,
+    '/containers/a/json': restarted,
+    '/networks/paws/connect': async (request: IncomingMessage, response: ServerResponse) => {
+      asked = await json(request);
+      response.end();
+    },
+  });
+  const { control, close } = await connectEngine({ host: address, env: {} });
+  onTestFinished(close);
+  for (const place of await control.networksOf('a')) await control.connect('a', place);
+  expect(asked).toMatchObject({ EndpointConfig: { IPAMConfig: { IPv4Address: '172.28.3.3' }, Aliases: ['redis3'] } });
+});
+
+test('health stands at the top of an event', () => {
+  expect(read(events['4.3'].health_status)?.action).toBe('health_status: starting');
+  expect(read(events['5.4'].health_status)?.action).toBe('health_status: healthy');
+});
+
+test.each([
+  ['4.3', undefined],
+  ['5.4', 'paws'],
+] as const)('%s tells of a network with the container as the actor', (version, network) => {
+  const { disconnect } = events[version];
+  expect(read(disconnect)).toMatchObject({ containerId: disconnect.id, action: 'network-disconnect' });
+  expect(read(disconnect)?.attributes.name).toBe(network);
+});

@@ -1,0 +1,3 @@
+import { testPodman } from './podman.ts';
+
+testPodman('4.3', 'bookworm');

@@ -1,0 +1,3 @@
+import { testPodman } from './podman.ts';
+
+testPodman('5.4', 'trixie');

@@ -1,0 +1,107 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Report } from '../../../source/stack/report.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { createMachine, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
+import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
+
+const patienceMs = 900_000;
+const packages = ['podman', 'podman-compose', 'netavark', 'aardvark-dns', 'catatonit', 'uidmap', 'nftables', 'passt'];
+
+/** Without systemd, and with a user `dev` beside root. */
+async function install(machine: Machine, suite: string): Promise<void> {
+  await machine.uplink();
+  await machine.install('--target-release', suite, ...packages);
+  // crun refuses a machine that has both versions of cgroups.
+  await machine.sh(`printf '[engine]\\nruntime="runc"\\n' >/etc/containers/containers.conf
+    rm "$(command -v docker)" "$(command -v dockerd)"
+    useradd --create-home dev
+    install -d -o dev /run/user/dev{,/podman} /var/lib/containers/dev ~dev/.local{,/share}
+    ln -s /var/lib/containers/dev ~dev/.local/share/containers`);
+  await ensureImages();
+  // What network faults need is left out, so that Podman has an image to build.
+  const wanted = /^(paws-top\/((etcd|patroni|redis|backend):latest|base:trixie)|debian:trixie-slim)$/;
+  const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
+  await loadImages(
+    machine.inside('podman', 'load'),
+    tags.filter((tag) => wanted.test(tag)),
+  );
+}
+
+/** The whole job on the Podman of a Debian release. */
+export function testPodman(version: string, suite: string): void {
+  let machine: Machine;
+  beforeAll(async () => {
+    machine = await createMachine(`podman-${suite}`);
+    await install(machine, suite);
+  }, patienceMs);
+  afterAll(() => machine.end());
+
+  describe.each(['root', 'dev'])(`Podman ${version} as %s`, { timeout: patienceMs }, (user) => {
+    const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
+    const status = async (): Promise<Report> => JSON.parse(await sh('paws-top status --json --wait'));
+    const addresses = (): Promise<string> =>
+      sh(`podman inspect --format '{{.Name}} {{.NetworkSettings.Networks.paws.IPAddress}}' $(podman ps -aq) | sort`);
+
+    beforeAll(async () => {
+      if (user !== 'root') {
+        const names = `$(podman images --filter dangling=false --format '{{.Repository}}:{{.Tag}}')`;
+        await machine.sh(`podman save --multi-image-archive ${names} >/var/lib/containers/images.tar`);
+        await sh('podman load --input /var/lib/containers/images.tar');
+      }
+      await machine.start(...plainShell('exec podman system service --time 0', user));
+      await eventually(() => sh('podman --remote ps'), 60_000);
+    });
+
+    test('up ends with a healthy stack, though nobody runs health checks', async () => {
+      expect(await sh('paws-top up full --install 2>&1')).toContain(`engine: Podman ${version}`);
+      const { verdict, containers } = await status();
+      expect(verdict).toEqual({ level: 'ok', reasons: [] });
+      expect(containers.map(({ state }) => state)).toEqual(Array(13).fill('running'));
+    });
+
+    test.each(['redis-master-kill', 'patroni-leader-isolate', 'redis-master-partition', 'etcd-leader-kill'])(
+      '%s passes, and everybody keeps their address',
+      async (drill) => {
+        await status();
+        const before = await addresses();
+        expect(before.match(/ 172\.28\./g)).toHaveLength(13);
+        const report: DrillReport = JSON.parse(await sh(`paws-top drill ${drill} --yes --json`));
+        expect(report).toMatchObject({ verdict: 'passed', healed: true });
+        expect(await addresses()).toBe(before);
+      },
+    );
+
+    test('down leaves nothing', async () => {
+      await sh('paws-top down --volumes');
+      expect(await sh('podman ps -aq; podman volume ls -q')).toBe('');
+    });
+
+    test('what podman-compose has started is ok, also seen from the folder of another compose file', async () => {
+      await sh(`mkdir ~/shop ~/other; cd ~/shop; cat >compose.yaml <<'END'${shop}END
+        sed s/cache/absent/ compose.yaml >~/other/compose.yaml
+        podman-compose --file compose.yaml up --detach`);
+      const { verdict, redis }: Report = JSON.parse(await sh('cd ~/other; paws-top status --json --wait'));
+      expect(verdict).toEqual({ level: 'ok', reasons: [] });
+      expect(redis?.members.map(({ name }) => name)).toEqual(['cache']);
+    });
+
+    test('lines that are stamped with the same second come once each, in their order, across a restart', async () => {
+      const text = await sh(`paws-top logs talker --follow --tail 20 >~/log &
+        until grep -q 'line 50$' ~/log; do sleep 0.2; done
+        podman restart --time 0 shop_talker_1 >/dev/null
+        until grep -q 'line 100$' ~/log || [ $SECONDS -gt 60 ]; do sleep 0.2; done
+        kill $!; cat ~/log`);
+      expect(text.match(/(?<=line )\d+$/gm)?.map(Number)).toEqual(Array.from({ length: 70 }, (_, at) => 31 + at));
+    });
+  });
+}
+
+const shop = `
+services:
+  cache:
+    image: localhost/paws-top/redis
+    command: redis-server --protected-mode no
+  talker:
+    image: localhost/paws-top/redis
+    command: [sh, -c, "if mkdir said 2>&-; then seq -f 'line %g' 50; else seq -f 'line %g' 51 100; fi; exec sleep 1000"]
+`;
