@@ -1,4 +1,5 @@
 import { bytes, duration, list, plural } from '../base/format.ts';
+import { withoutHost } from '../base/topology.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recognise } from '../systems/find/recognise.ts';
 import type { Ailment, Check } from '../systems/kit/check.ts';
@@ -241,7 +242,8 @@ const loopback = /^(127\.|::1$|localhost$)/;
 function openPorts(details: ContainerDetails): readonly Ailment[] {
   const { container, ports, pid } = details;
   const open = ports.filter(({ hostPort, hostIp }) => hostPort !== null && !loopback.test(hostIp ?? ''));
-  if (pid === null || open.length === 0) return [];
+  // Members on several hosts meet by these ports: on the loopback they would lose each other.
+  if (pid === null || open.length === 0 || withoutHost(container.name) !== container.name) return [];
   const told = open.map(({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (its ${port})`);
   const one = open.length === 1;
   return [

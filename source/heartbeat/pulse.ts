@@ -1,4 +1,4 @@
-import { distance } from '../base/patience.ts';
+import { patience } from '../base/patience.ts';
 import type { Access } from '../engine/types.ts';
 import { withinDeadline } from '../systems/kit/deadline.ts';
 import { messageOf } from '../systems/kit/failures.ts';
@@ -93,7 +93,7 @@ export function keepPulse(
     if (over) return;
     const now = performance.now();
     if (current !== null && current.askedAt === null) current.asking = ask(current);
-    else if (current?.askedAt != null && now - current.askedAt > silentMs * distance()) {
+    else if (current?.askedAt != null && now - current.askedAt > silentMs * patience()) {
       begin(current.askedAt, `${nameOf(current)} does not answer`, true);
     }
     if (current === null || trouble !== null) {
@@ -112,7 +112,7 @@ export function keepPulse(
 
   function tellWhenDue(now: number): void {
     if (trouble === null || trouble.told || last === null) return;
-    if (now - trouble.since < (trouble.silent ? patienceMs.silent : patienceMs.refused) * distance()) return;
+    if (now - trouble.since < (trouble.silent ? patienceMs.silent : patienceMs.refused) * patience()) return;
     trouble.told = true;
     notice({ kind: 'stopped', at: trouble.since, member: last.member, why: trouble.why });
   }

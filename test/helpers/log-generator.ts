@@ -37,6 +37,8 @@ export type GeneratorOptions = {
   /** Compose project that it belongs to as the service `flood`. Default: paws. */
   readonly project?: string;
   readonly service?: string;
+  /** Default: this machine's engine. */
+  readonly docker?: Docker;
   /** Lines a second. */
   readonly rate?: number;
   readonly seconds?: number;
@@ -61,7 +63,7 @@ export const lineOf = /(\d{10}) at=(\d{13}) flood/;
  */
 export async function startGenerator(options: GeneratorOptions = {}): Promise<Generator> {
   const { project = 'paws', service = 'flood', rate = 0, seconds = 0, history = 0 } = options;
-  const docker = new Docker();
+  const { docker = new Docker() } = options;
   await removeGenerators(service); // of a run that was killed
   const container = await docker.createContainer({
     name: `${project}-${service}-${randomUUID().slice(0, 8)}`,

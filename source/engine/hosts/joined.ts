@@ -100,7 +100,7 @@ function joined(hosts: readonly Host[]): Engine {
       at: async (address) => (await hosts.find((host) => host.address === address)?.engine()) ?? null,
     },
     clientEnvironment: async () => {
-      throw new StackError('precondition', 'Compose works on one host: start paws-top with one --host for this');
+      throw new StackError('precondition', 'this takes one host at a time: give one --host');
     },
     version: async () => [...new Set(await onAll((engine) => engine.version()))].join(', '),
     skew: async () => ({ ms: 0, halfTripMs: 0 }),

@@ -99,12 +99,19 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
         };
       }) as unknown as Members[System];
     },
+    /** From far away the first answer takes longer than a round. */
+    isAnyUnheard: (): boolean =>
+      [...entries.values()].some(({ pollers }) =>
+        [...pollers.values()].some(
+          ({ attempts, asking }) => asking && attempts.at === null && attempts.problem === null,
+        ),
+      ),
     /** Whether somebody is silent at the end of a tunnel: it may be the tunnel. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
         ({ access, pollers }) =>
           isTunnel(access.endpoint?.via) &&
-          [...pollers.values()].some(({ attempts }) => attempts.problem?.kind === 'timeout'),
+          [...pollers.values()].some(({ attempts, asking }) => asking || attempts.problem?.kind === 'timeout'),
       ),
     /** When the next reading changes by age alone, epoch ms; null: never. */
     nextChange(at: number, intervalMs: number): number | null {

@@ -7,6 +7,7 @@ export type Poller<T> = {
   /** Asks now. A call while one is under way is dropped, never queued; true when it was asked. */
   poll(): Promise<boolean>;
   readonly attempts: Attempts<T>;
+  readonly asking: boolean;
   /** Lets the connection go; what was answered is kept. */
   close(): void;
 };
@@ -46,10 +47,16 @@ export function createPoller<T>(
     get attempts() {
       return attempts;
     },
+    get asking() {
+      return asking;
+    },
     async poll() {
       if (asking || closed) return false;
       asking = true;
-      await ask();
+      // The port of a tunnel that is gone may be anybody's by now.
+      const problem = cutOff();
+      if (problem === null) await ask();
+      else attempts = { ...attempts, problem };
       asking = false;
       return true;
     },

@@ -62,5 +62,6 @@ export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe
 
 /** How messages call a member: by its name, and where it was asked. */
 export function subjectOf(name: string, endpoint: Endpoint | null): string {
+  if (endpoint?.there !== undefined) return `${name} (port ${endpoint.there.port}, over ssh)`;
   return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;
 }

@@ -1,0 +1,116 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Report } from '../../../source/stack/report.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { createSite, type Site, terminalOn } from './site.ts';
+import { deploy } from './three-hosts.ts';
+
+type Name = 'a' | 'b' | 'c';
+let site: Site<Name>;
+const cwd = mkdtempSync('/tmp/paws-top-hosts-');
+const patient = { timeout: 400_000 };
+const run = (...args: readonly string[]) => site.desk.cli(args, { cwd, timeoutMs: 300_000 });
+const report = async (...args: readonly string[]) =>
+  JSON.parse((await run('status', '--json', ...args)).stdout) as Report;
+const killOurs = (which = '') => site.desk.sh(`pkill -9 ${which} -f '^paws-top|dist/cli[.]js' || true`);
+
+beforeAll(async () => {
+  site = await createSite('10.211.3', ['a', 'b', 'c']);
+  await deploy(Object.values(site.servers));
+  writeFileSync(join(cwd, '.paws-top.yaml'), 'hosts: [ssh://a, ssh://b, ssh://c]\n');
+});
+afterAll(async () => {
+  await site?.end();
+  rmSync(cwd, { recursive: true });
+});
+
+test('members on three hosts are one cluster of each kind, and any host may be lost', patient, async () => {
+  const { verdict, clusters, hosts, etcd } = await report(
+    '--wait',
+    ...['a', 'b', 'c'].flatMap((name) => ['--host', `ssh://${name}-direct`]),
+  );
+  expect({ verdict, clusters }).toEqual({ verdict: { level: 'ok', reasons: [] }, clusters: undefined });
+  expect(etcd?.members.map(({ name }) => name)).toEqual(['etcd@a', 'etcd@b', 'etcd@c']);
+  expect(hosts).toEqual(['a', 'b', 'c'].map((name) => ({ name, state: 'connected', containers: 4, mayLose: true })));
+});
+
+test('logs come from each host, or from one; Compose takes one host', async () => {
+  const sources = async (service: string) =>
+    (await run('logs', service, '--tail', '1', '--no-follow')).stdout.match(/^\S+/gm)?.sort();
+  expect(await sources('redis')).toEqual(['redis@a', 'redis@b', 'redis@c']);
+  expect(await sources('db@b')).toEqual(['db@b']);
+  expect(await run('down', '--host', 'ssh://a', '--host', 'ssh://b')).toMatchObject({
+    code: 64,
+    stderr: expect.stringContaining('one host'),
+  });
+});
+
+test(
+  'on the screen a host goes and comes back, with what happened meanwhile; a shell opens on the right one',
+  patient,
+  async () => {
+    const { b, c } = site.servers;
+    const terminal = terminalOn(site.desk, [], { cwd });
+    onTestFinished(async () => {
+      b.wire.set('up');
+      await b.run('docker', 'start', 'shop-sentinel-1');
+      await killOurs();
+      await terminal.close();
+    });
+    await terminal.waitFor(/● OK[^$]*may lose any one host[^$]*HOST/, 90_000);
+    b.wire.set('reset');
+    await terminal.waitFor(/host b does not answer[^$]*etcd@b +running +as of/, 60_000);
+    await b.run('docker', 'pause', 'shop-sentinel-1');
+    b.wire.set('up');
+    await terminal.waitFor(/sentinel@b is paused/, 60_000);
+    await b.run('docker', 'unpause', 'shop-sentinel-1');
+    await terminal.waitFor(/● OK/, 120_000);
+    await c.run('docker', 'stop', 'shop-etcd-1');
+    await terminal.waitFor(/etcd@c is stopped[^$]*may lose host c/, 60_000);
+    await c.run('docker', 'start', 'shop-etcd-1');
+    for (const key of ['/', 'redis@c', 'Enter']) terminal.press(key);
+    await terminal.waitFor((screen) => !/db@a +running/.test(screen), 30_000);
+    terminal.press('e');
+    await terminal.waitFor(/on redis@c;[^$]*\$$/, 60_000);
+    terminal.press('echo on-$HOSTNAME\r');
+    await terminal.waitFor(/^on-c$/m, 30_000);
+  },
+);
+
+test('a host that is silent from the start is named, and the others are watched', patient, async () => {
+  site.servers.c.wire.set('silent');
+  onTestFinished(() => site.servers.c.wire.set('up'));
+  const { verdict, containers } = await report();
+  expect(containers).toHaveLength(8);
+  expect(verdict.reasons.map(({ text }) => text).join('\n')).toContain('host c has not answered');
+});
+
+test("the host of Patroni's leader is cut off: measured, and healed", patient, async () => {
+  const host = (await report('--wait')).patroni?.leader?.at(-1) as Name;
+  const { code, stdout } = await run('drill', `host-cut:${host}`, '--yes-remote', '--json');
+  const { systems, healed, why } = JSON.parse(stdout) as DrillReport;
+  expect([code, healed], why).toEqual([0, true]);
+  const patroni = systems.find(({ system }) => system === 'patroni');
+  expect(patroni).toMatchObject({
+    leaderBefore: `db@${host}`,
+    leaderAfter: expect.not.stringContaining(`@${host}`),
+    writes: { lost: 0 },
+  });
+  expect(patroni?.outageMs).toBeGreaterThan(10_000);
+  expect(await site.servers[host].sh('iptables-nft-save; iptables-legacy-save')).not.toContain('PAWS-TOP');
+  console.log(
+    systems.map((one) => `host-cut, ${one.system}: outage ${one.outageMs} ms, ${one.writes.lost} lost`).join('\n'),
+  );
+});
+
+test('killed while a host is cut off, its firewall is put right all the same', patient, async () => {
+  const host = (await report('--wait')).patroni?.leader?.at(-1) as Name;
+  const isCut = '{ iptables-nft-save; iptables-legacy-save; } | grep PAWS-TOP-HOST';
+  const drill = run('drill', `host-cut:${host}`, '--yes-remote');
+  await site.servers[host].until(isCut);
+  await killOurs('--oldest');
+  expect((await drill).code).not.toBe(0);
+  await site.servers[host].until(`! ${isCut}`, 60);
+  expect((await report('--wait')).verdict.level).toBe('ok');
+});

@@ -1,0 +1,114 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { openComposeProject } from '../../../source/engine/compose/compose.ts';
+import { servicesOf } from '../../../source/engine/compose/compose-file.ts';
+import { imageStates } from '../../../source/engine/compose/images.ts';
+import { connectEngine } from '../../../source/engine/connect.ts';
+import { ensureNettools } from '../../../source/engine/nettools.ts';
+import { ensureEngine } from '../../../source/engine/setup/setup.ts';
+import { runCli } from '../../helpers/cli.ts';
+import { createLan, createMachine, type Machine } from '../../helpers/machine.ts';
+import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../../helpers/pty.ts';
+
+const images = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}:latest`);
+
+/** The way from the desk to a server's sshd. */
+export type Wire = {
+  roundTripMs: number;
+  /** `silent`: nothing arrives, as with a pulled cable. `reset`: connections end. */
+  set(state: 'up' | 'silent' | 'reset'): void;
+};
+
+export type Server = Machine & { readonly address: string; readonly wire: Wire };
+
+/** A desk without an engine, and servers with Docker that it knows as `ssh NAME`, and without the wire as `ssh NAME-direct`. */
+export type Site<Name extends string> = {
+  readonly desk: Machine;
+  readonly servers: Readonly<Record<Name, Server>>;
+  end(): Promise<void>;
+};
+
+export async function createSite<Name extends string>(prefix: string, names: readonly Name[]): Promise<Site<Name>> {
+  await buildImages();
+  const [lan, desk] = await Promise.all([createLan(prefix), createMachine('desk')]);
+  await lan.join(desk);
+  if ((await desk.sh('command -v ssh || true')) === '') await desk.install('openssh-client');
+  const key = await desk.sh(`mkdir -p ~/.ssh; mount -t tmpfs -o mode=700 tmpfs ~/.ssh
+    ssh-keygen -qt ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`);
+  const servers = await Promise.all(
+    names.map(async (name): Promise<Server> => {
+      const machine = await createMachine(name);
+      const address = await lan.join(machine);
+      await machine.install('openssh-server');
+      await machine.dockerd(images);
+      const hostKey =
+        await machine.sh(`useradd -m -G docker ann; mkdir ~ann/.ssh; echo '${key}' >~ann/.ssh/authorized_keys
+        /usr/sbin/sshd; cat /etc/ssh/ssh_host_ed25519_key.pub`);
+      const { wire, port } = await wireTo(address, lan.hostAddress);
+      const entry = (alias: string, at: string, on: number) =>
+        `Host ${alias}\n User ann\n HostName ${at}\n Port ${on}\n HostKeyAlias ${name}\n`;
+      await desk.sh(`echo '${name} ${hostKey}' >>~/.ssh/known_hosts
+        echo '${entry(name, lan.hostAddress, port)}${entry(`${name}-direct`, address, 22)}' >>~/.ssh/config`);
+      return { ...machine, address, wire };
+    }),
+  );
+  return {
+    desk,
+    servers: Object.fromEntries(servers.map((server) => [server.name, server])) as Record<Name, Server>,
+    async end() {
+      await Promise.all([desk, ...servers].map((machine) => machine.end()));
+      await lan.end();
+    },
+  };
+}
+
+/** Here, since machines reach no package. */
+async function buildImages(): Promise<void> {
+  const { env } = process;
+  const { engine, cli } = await ensureEngine({ host: null, env, install: true, say: () => {}, connect: connectEngine });
+  const project = await openComposeProject({ project: null, composeFile: null, env });
+  const states = await imageStates({ project, services: servicesOf(project.file, 'full'), cli });
+  if (states.some(({ state }) => state !== 'current')) {
+    const { code, stderr } = await runCli(['up', 'full', '--install'], { timeoutMs: 590_000 });
+    if (code !== 0) throw new Error(stderr);
+  }
+  await ensureNettools({ engine, env, project: project.name, onStep: () => {} });
+  engine.close();
+}
+
+/** A relay, since not every kernel has netem. */
+async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: number }> {
+  const sockets = new Set<Socket>();
+  let state = 'up';
+  const obey = (socket: Socket) =>
+    state === 'up' ? socket.resume() : state === 'silent' ? socket.pause() : socket.destroy();
+  const wire: Wire = {
+    roundTripMs: 0,
+    set(next) {
+      state = next;
+      for (const socket of sockets) obey(socket);
+    },
+  };
+  function pass(from: Socket, to: Socket): void {
+    const delayMs = wire.roundTripMs / 2;
+    const later = (work: () => void) => (delayMs === 0 ? work() : setTimeout(work, delayMs));
+    sockets.add(from.setNoDelay().unref());
+    from.on('data', (data) => later(() => to.write(data)));
+    from.on('error', () => from.destroy());
+    from.on('close', () => sockets.delete(from) && later(() => to.destroy()));
+    obey(from);
+  }
+  const server = createServer((near) => {
+    const far = connect(22, address);
+    pass(near, far);
+    pass(far, near);
+  });
+  await once(server.listen(0, at).unref(), 'listening');
+  return { wire, port: (server.address() as AddressInfo).port };
+}
+
+/** paws-top in a terminal on that machine. */
+export function terminalOn(machine: Machine, args: readonly string[], options: TerminalOptions = {}): PtyTerminal {
+  const [command, ...rest] = machine.inside(process.execPath, cli, ...args);
+  return openTerminal({ ...options, command, args: rest });
+}

@@ -1,0 +1,213 @@
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Report } from '../../../source/stack/report.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { certificatesFor } from '../../helpers/certificates.ts';
+import type { CliOptions } from '../../helpers/cli.ts';
+import type { Machine } from '../../helpers/machine.ts';
+import type { PtyTerminal } from '../../helpers/pty.ts';
+import { eventually } from '../../helpers/stack.ts';
+import { createSite, type Server, type Site, terminalOn } from './site.ts';
+
+let site: Site<'far'>;
+let desk: Machine;
+let far: Server;
+const overSsh = ['--host', 'ssh://far'];
+const slow = { timeoutMs: 280_000 };
+const patient = { timeout: 300_000 };
+
+beforeAll(async () => {
+  site = await createSite('10.211.2', ['far']);
+  [desk, far] = [site.desk, site.servers.far];
+  const { code, stderr } = await desk.cli(['up', 'full', ...overSsh], slow);
+  expect(code, stderr).toBe(0);
+  // A key that is of no use without its passphrase, for a host that nobody has seen yet.
+  await desk.sh(`cd ~/.ssh; cp id_ed25519 locked; ssh-keygen -qp -N sesame -f locked
+    for name in locked new; do printf 'Host %s\\n User ann\\n HostName ${far.address}\\n IdentityFile ~/.ssh/locked\\n IdentitiesOnly yes\\n IdentityAgent none\\n' $name; done >>config
+    printf 'Host locked\\n HostKeyAlias far\\nHost behind\\n User ann\\n HostName 127.0.0.1\\n HostKeyAlias far\\n ProxyJump far\\n' >>config`);
+});
+afterAll(() => site?.end());
+
+async function well(args: readonly string[], options: CliOptions = {}): Promise<Report> {
+  const { stdout } = await desk.cli(['status', '--wait', '--json', ...args], { ...slow, ...options });
+  const report = JSON.parse(stdout) as Report;
+  expect(report.verdict).toEqual({ level: 'ok', reasons: [] });
+  return report;
+}
+
+function opened(args: readonly string[]): PtyTerminal {
+  const terminal = terminalOn(desk, args);
+  onTestFinished(async () => {
+    far.wire.set('up');
+    await desk.sh(`pkill -9 -f '^paws-top|dist/cli[.]js' || true`);
+    await terminal.close();
+  });
+  return terminal;
+}
+
+const isWell = /● OK .*13 containers/;
+const sshFolders = async (): Promise<string> => desk.sh(`pgrep -ax ssh | grep -o '/[^ ]*paws-ssh-[^/]*' || true`);
+
+test('by --host, DOCKER_HOST, a context and a jump host, members are reached by forwards', patient, async () => {
+  const { etcd } = await well(overSsh);
+  expect(etcd?.members.map(({ via }) => via)).toEqual(['ssh', 'ssh', 'ssh']);
+  await well([], { env: { DOCKER_HOST: 'ssh://ann@far-direct:22/var/run/docker.sock' } });
+  await desk.run('docker', 'context', 'create', 'there', '--docker', 'host=ssh://behind');
+  await well([], { env: { DOCKER_CONTEXT: 'there' } });
+});
+
+test.each([
+  ['ssh://new', 'its host key is unknown; run "ssh new" once'],
+  ['ssh://ann@locked:22', '"ssh -l ann -p 22 locked" is not let in; a key with a passphrase needs "ssh-add"'],
+  ['ssh://far-direct:23', 'Connection refused'],
+  ['ssh://far/run/nothing.sock', 'no engine runs'],
+])('without a terminal %s is refused in words, however it is named', async (host, words) => {
+  for (const [args, env] of [
+    [['--host', host], {}],
+    [[], { DOCKER_HOST: host }],
+  ] as const) {
+    const { code, stdout } = await desk.cli(['status', '--json', ...args], { env });
+    expect([code, (JSON.parse(stdout) as Report).engine.error]).toEqual([3, expect.stringContaining(words)]);
+  }
+});
+
+test(
+  'host key and passphrase are asked for before the screen; logs and a console take the same ssh',
+  patient,
+  async () => {
+    const terminal = opened(['--host', 'ssh://new']);
+    onTestFinished(async () => void (await desk.sh(`ssh-keygen -R ${far.address}`)));
+    await terminal.waitFor(/continue connecting/, 30_000);
+    terminal.press('yes\r');
+    await terminal.waitFor(/Enter passphrase/, 30_000);
+    terminal.press('sesame\r');
+    await terminal.waitFor(isWell, 60_000);
+    terminal.press('3');
+    terminal.press('E');
+    await terminal.waitFor(/postgres=#$/, 60_000);
+    terminal.press('select 6 * 7007;\r');
+    await terminal.waitFor(/42042[^$]*postgres=#$/, 30_000);
+    terminal.press('\\q\r');
+    await terminal.waitFor(isWell, 60_000);
+    terminal.press('l');
+    await terminal.waitFor(/no action\. I am/, 60_000);
+    const folder = await sshFolders();
+    expect(folder).toMatch(/^\S+$/);
+
+    await desk.sh(`pkill -9 -f '^paws-top|dist/cli[.]js'`);
+    await desk.until(`! pgrep -x ssh && [ ! -e ${folder} ]`, 20);
+    await far.until('! pgrep -u ann sshd', 20);
+  },
+);
+
+test.each(['silent', 'reset', 'killed'] as const)(
+  'a line that is %s is a lost engine, and no stack that is down',
+  patient,
+  async (how) => {
+    const terminal = opened(overSsh);
+    await terminal.waitFor(isWell, 60_000);
+    const folder = await sshFolders();
+    const down = new Set<string>();
+    terminal.onDrawn(() => {
+      for (const line of terminal.screen().match(/.*(DOWN|→ down|no write is ack).*/g) ?? []) down.add(line);
+    });
+    if (how === 'killed') await far.sh('pkill -9 -u ann sshd');
+    else far.wire.set(how);
+    await terminal.waitFor(how === 'killed' ? /engine lost/ : /engine lost \d+ s ago[^$]*as of ([5-9]|\d\d) s/, 60_000);
+    far.wire.set('up');
+    await terminal.waitFor(isWell, 90_000);
+    expect([...down]).toEqual([]);
+    if (how !== 'silent') await desk.until(`[ ! -e ${folder} ]`, 20);
+  },
+);
+
+test('200 ms away a healthy stack is ok at the first look', async () => {
+  far.wire.roundTripMs = 200;
+  onTestFinished(() => {
+    far.wire.roundTripMs = 0;
+  });
+  const { stdout } = await desk.cli(['status', '--json', ...overSsh]);
+  expect((JSON.parse(stdout) as Report).verdict).toEqual({ level: 'ok', reasons: [] });
+});
+
+test(
+  'a forwarded socket shows the members behind it, not who listens here, and has a name to type',
+  patient,
+  async () => {
+    await desk.dockerd(['paws-top/etcd:latest']);
+    await desk.sh(`docker run -d --name unrelated --network host paws-top/etcd etcd --data-dir /tmp/etcd
+    setsid --fork ssh -NT -L /run/far.sock:/var/run/docker.sock far &>/dev/null`);
+    onTestFinished(async () => void (await desk.sh('hostname desk; pkill -x ssh; docker rm -f unrelated')));
+    await desk.until('[ -S /run/far.sock ] && : </dev/tcp/127.0.0.1/2379');
+    const forwarded = ['--host', '/run/far.sock'];
+    // Also where both machines have the same name.
+    for (const name of ['desk', 'far']) {
+      await desk.run('hostname', name);
+      const { etcd } = await well(forwarded);
+      expect(etcd?.members.map(({ via }) => via)).toEqual(['exec', 'exec', 'exec']);
+      expect(etcd?.members.filter(({ leader }) => leader)).toHaveLength(1);
+    }
+    const terminal = opened(['drill', 'redis-master-kill', '--yes', ...forwarded]);
+    await terminal.waitFor(/Type far to do it/, 90_000);
+    terminal.press('Enter');
+    await terminal.waitFor(/that is not far: nothing was done/, 30_000);
+  },
+);
+
+test('up builds and starts over ssh, and over TLS', patient, async () => {
+  const { 'ca.pem': ca, 'node.pem': cert, 'node.key': key } = certificatesFor('far');
+  const write = `mkdir -p /srv/tls; cd /srv/tls; echo '${ca}' >ca.pem; echo '${cert}' >cert.pem; echo '${key}' >key.pem`;
+  await far.sh(write);
+  await far.install('socat');
+  await far.start(
+    'socat',
+    'OPENSSL-LISTEN:2376,fork,cert=/srv/tls/cert.pem,key=/srv/tls/key.pem,cafile=/srv/tls/ca.pem',
+    'UNIX:/var/run/docker.sock',
+  );
+  await desk.sh(`${write}; echo '${far.address} far' >>/etc/hosts; printf 'FROM paws-top/redis\\nCOPY ca.pem /' >Dockerfile
+    echo 'services: { cache: { build: ., command: redis-server --protected-mode no --dir /tmp } }' >compose.yaml`);
+  for (const host of ['ssh://far', 'https://far:2376']) {
+    for (const command of ['up', 'down']) {
+      const args = [command, '--host', host, '--project', 'small', '--compose-file', '/srv/tls/compose.yaml'];
+      const { code, stderr } = await desk.cli(args, { ...slow, env: { DOCKER_CERT_PATH: '/srv/tls' } });
+      expect(code, stderr).toBe(0);
+    }
+  }
+});
+
+test('a leader is killed and a master isolated: measured, and healed', patient, async () => {
+  await desk.sh(`echo 'steps: [{ break: isolate, target: redis.master }]' >/srv/isolate.yaml`);
+  for (const what of [['patroni-leader-kill'], ['--file', '/srv/isolate.yaml']]) {
+    await well(overSsh);
+    const { code, stdout } = await desk.cli(['drill', ...what, '--yes-remote', '--json', ...overSsh], slow);
+    const told = JSON.parse(stdout) as DrillReport & { runs?: readonly DrillReport[] };
+    const {
+      healed,
+      why,
+      systems: [result],
+    } = told.runs?.[0] ?? told;
+    expect([code, healed], why).toEqual([0, true]);
+    expect(result?.leaderAfter).not.toBe(result?.leaderBefore);
+    console.log(
+      `over ssh, ${what.at(-1)}: writable after ${result?.phases.writableMs} ms, ${result?.writes.lost} lost`,
+    );
+  }
+});
+
+test('killed during a drill, its fault is undone over the login that only a passphrase opens', patient, async () => {
+  await well(overSsh);
+  await desk.sh(`echo 'steps: [{ break: pause, target: redis.replica, hold: 100s }]' >/srv/pause.yaml`);
+  const terminal = opened(['drill', '--file', '/srv/pause.yaml', '--yes-remote', '--host', 'ssh://locked']);
+  await terminal.waitFor(/Enter passphrase/, 30_000);
+  terminal.press('sesame\r');
+  const paused = () => far.run('docker', 'ps', '--quiet', '--filter', 'status=paused');
+  await eventually(async () => (await paused()) || null, 90_000);
+  await desk.sh(`pkill -9 --oldest -f '^paws-top|dist/cli[.]js'`);
+  await eventually(async () => expect(await paused()).toBe(''), 60_000);
+  await desk.until('! pgrep -x ssh', 90);
+});
+
+test('down leaves nothing there', patient, async () => {
+  const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
+  expect(code, stderr).toBe(0);
+  expect(await far.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
+});

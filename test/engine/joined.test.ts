@@ -1,0 +1,57 @@
+import { randomUUID } from 'node:crypto';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectEngine } from '../../source/engine/connect.ts';
+import { parseProjectFile } from '../../source/engine/project-file.ts';
+import { httpEngine, standard } from './http-engine.ts';
+
+async function host(Name: string) {
+  const Id = randomUUID();
+  const killed: string[] = [];
+  const { address, server } = await httpEngine({
+    ...standard,
+    '/info': { Name },
+    '/containers/json': [{ Id }],
+    [`/containers/${Id}/json`]: { Id, Name: '/etcd', State: { Status: 'running' } },
+    [`/containers/${Id}/kill`]: (_: unknown, response: { end(): void }) => killed.push(Id) && response.end(),
+  });
+  return { id: Id, address, killed, lose: () => server.close().closeAllConnections() };
+}
+
+async function joined(...hosts: readonly { readonly address: string }[]) {
+  const engine = await connectEngine({ host: hosts.map(({ address }) => address).join(), env: {} });
+  onTestFinished(engine.close);
+  return engine;
+}
+
+test('containers of one name are told apart by their host, and a call goes to the one that has it', async () => {
+  const [a, b] = [await host('a.example.org'), await host('b')];
+  const engine = await joined(a, b);
+  await engine.control.kill(b.id);
+  expect([a.killed, b.killed]).toEqual([[], [b.id]]);
+  expect((await engine.list()).map(({ container }) => container.name)).toEqual(['etcd@a', 'etcd@b']);
+  expect(await engine.inspect('nowhere')).toBe(null);
+});
+
+test('machines of one name are two hosts', async () => {
+  const listed = await (await joined(await host('debian'), await host('debian'))).list();
+  expect(new Set(listed.map(({ container }) => container.name)).size).toBe(2);
+});
+
+test('what was on a host that is lost is not gone, so that its faults stay in the journal', async () => {
+  const [a, b] = [await host('a'), await host('b')];
+  const engine = await joined(a, b);
+  await engine.list();
+  b.lose();
+  expect(await engine.list()).toHaveLength(2);
+  expect(engine.hosts?.views().map(({ problem }) => problem === null)).toEqual([true, false]);
+  for (const id of [b.id, 'never-seen']) await expect(engine.inspect(id)).rejects.toThrow('host b does not answer');
+  a.lose();
+  await expect(engine.list()).rejects.toMatchObject({ kind: 'no-engine' });
+});
+
+test("a project's hosts are a list, or one; anything else is refused", () => {
+  const hosts = (text: string) => parseProjectFile(text, 'f', { WHO: 'ann' }).hosts;
+  expect(hosts('hosts: [ssh://$WHO@a, ssh://b]')).toEqual(['ssh://ann@a', 'ssh://b']);
+  expect(hosts('hosts: ssh://a')).toEqual(['ssh://a']);
+  expect(() => hosts('hosts: { a: ssh://a }')).toThrow('hosts is a list of engines');
+});

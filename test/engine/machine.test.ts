@@ -1,0 +1,78 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import { hostname } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
+import { clientEnvironment } from '../../source/engine/client.ts';
+import { connectEngine } from '../../source/engine/connect.ts';
+import { farSideIn } from '../../source/engine/ssh/far-side.ts';
+import type { Engine } from '../../source/engine/types.ts';
+import { httpEngine, type Routes, standard } from './http-engine.ts';
+
+async function connected(routes: Routes): Promise<Engine> {
+  const engine = await connectEngine({ host: (await httpEngine({ ...standard, ...routes })).address, env: {} });
+  onTestFinished(engine.close);
+  return engine;
+}
+const published = { via: 'published', host: '0.0.0.0', port: 2379 } as const;
+
+test('what an engine elsewhere publishes is not dialled here, though its socket is here', async () => {
+  const { machine } = await connected({});
+  expect([machine.name, await machine.reach(published)]).toEqual(['elsewhere', null]);
+});
+
+test('nor that of a machine of our name, whose processes are not here', async () => {
+  const Id = 'c0ffee'.repeat(10);
+  const { local, machine } = await connected({
+    '/info': { Name: hostname() },
+    '/containers/json': [{ Id }],
+    [`/containers/${Id}/json`]: { State: { Pid: process.pid } },
+  });
+  expect([local, await machine.reach(published)]).toEqual([false, null]);
+});
+
+test.each([{}, { Name: '' }, { Name: ' ' }])('an engine that says %j still has a name to type', async (info) => {
+  const { machine, address } = await connected({ '/info': info });
+  expect(machine.name).toBe(address);
+});
+
+test('an engine that answers its ping may take its time over its version', async () => {
+  const late = (_: unknown, response: ServerResponse) => setTimeout(() => response.end('{"Version":"5.4.2"}'), 3_200);
+  expect(await (await connected({ '/_ping': 'OK', '/version': late })).version()).toContain('5.4.2');
+});
+
+test('a forwarder with a short backlog is dialled again', async () => {
+  const { path } = await httpEngine({ ...standard, '/_ping': 'OK' });
+  const forward = `net.createServer((near) => stream.pipeline(near, net.connect('${path}'), near, () => {}))
+    .listen({ path: '${path}.near', backlog: 1 }, () => console.log('ready'))`;
+  const forwarder = spawn(process.execPath, ['--eval', forward]);
+  onTestFinished(() => void forwarder.kill('SIGKILL'));
+  await once(forwarder.stdout, 'data');
+  const engine = await connectEngine({ host: `${path}.near`, env: {} });
+  onTestFinished(engine.close);
+  forwarder.kill('SIGSTOP');
+  const asked = Promise.all(Array.from({ length: 10 }, () => engine.inspect('none')));
+  setImmediate(() => forwarder.kill('SIGCONT'));
+  expect(await asked).toEqual(Array(10).fill(null));
+});
+
+test('the docker command is told of TLS in its own words', async () => {
+  expect(
+    await clientEnvironment({ address: 'https://h:2376', source: '--host', certificates: '/c' }, null),
+  ).toMatchObject({
+    DOCKER_HOST: 'tcp://h:2376',
+    DOCKER_TLS_VERIFY: '1',
+    DOCKER_CERT_PATH: '/c',
+  });
+});
+
+test("of a login the socket, the port and the machine's own addresses are taken, whatever else it prints", () => {
+  const output = `Welcome!\nclosed /var/run/docker.sock\nsocket /run/user/1000/podman/podman.sock\nport 2222
+2: eth0    inet 10.0.0.2/24 scope global eth0\n3: docker0    inet 172.17.0.1/16 brd\n2: eth0    inet6 fd00::2/64 scope global`;
+  expect(farSideIn(output)).toEqual({
+    socket: '/run/user/1000/podman/podman.sock',
+    closed: '/var/run/docker.sock',
+    port: 2222,
+    addresses: ['10.0.0.2', 'fd00::2'],
+  });
+});
