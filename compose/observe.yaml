@@ -9,7 +9,7 @@ x-service: &service
   restart: unless-stopped
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  labels: { paws-top.system: none }
+  labels: { paws-top.system: none, paws-top.observe: "true" }
   mem_limit: 64m
   logging:
     driver: json-file
@@ -56,7 +56,14 @@ services:
 
   postgres-exporter:
     <<: *service
-    command: [prometheus-postgres-exporter, --disable-settings-metrics, --no-collector.stat_user_tables, --no-collector.statio_user_tables]
+    command:
+      [
+        prometheus-postgres-exporter,
+        --log.level=warn,
+        --disable-settings-metrics,
+        --no-collector.stat_user_tables,
+        --no-collector.statio_user_tables,
+      ]
     environment:
       PGUSER: postgres
       PGPASSWORD: ${PAWS_POSTGRES_PASSWORD:?run paws-top up}
@@ -108,4 +115,4 @@ networks:
   paws: { name: "${PAWS_PROJECT:-paws}", external: true }
 
 volumes:
-  prometheus:
+  prometheus: { labels: { paws-top.observe: "true" } }

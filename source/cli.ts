@@ -47,6 +47,7 @@ async function main(argv: readonly string[]): Promise<number> {
     logs,
     events,
     record,
+    metrics,
     replay,
     doctor,
     init,
@@ -106,6 +107,7 @@ async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
     ...changing(flags),
     profile: profile ?? null,
     install: flags.install,
+    observe: flags.observe,
     openMeans: movingMeans(flags),
     ready: async () => {
       const { readiness } = await import('./commands/stack/up-wait.ts');
@@ -173,6 +175,7 @@ const init = withMeans(async () => (await import('./commands/stack/init.ts')).in
 const doctor = withMeans(async () => (await import('./commands/doctor/doctor.ts')).doctor);
 const events = withMeans(async () => (await import('./commands/events/events.ts')).events);
 const record = withMeans(async () => (await import('./commands/recording/record.ts')).record);
+const metrics = withMeans(async () => (await import('./commands/metrics/metrics.ts')).metrics);
 const backup = withMeans(async () => (await import('./commands/stack/backup.ts')).backup);
 const restore = withMeans(async () => (await import('./commands/stack/restore.ts')).restore);
 

@@ -18,6 +18,8 @@ const flow = [
   'heartbeat',
   'sessions',
   'doctor',
+  'alerts',
+  'metrics',
   'keys',
   'commands',
   'ui',

@@ -68,6 +68,9 @@ export type Member = {
   readonly keptBy?: readonly string[];
 };
 
+/** Who draws the graphs of a stack, at a port of our loopback. */
+export type Graphs = { readonly by: 'grafana' | 'prometheus'; readonly port: number };
+
 export type Topology = {
   /** Compose project, or the name of the only container group watched. */
   readonly stack: string;
@@ -75,6 +78,7 @@ export type Topology = {
   readonly profile: string | null;
   readonly containers: readonly Container[];
   readonly members: readonly Member[];
+  readonly graphs?: Graphs;
 };
 
 /** How a member is reached: its published port, its container's address, either of them over ssh, or an exec in the container. */

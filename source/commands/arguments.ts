@@ -5,7 +5,7 @@ import { joinHosts, listedAddress } from '../engine/address.ts';
 import { commandOf, commands } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { flagText, kebab } from './flag-line.ts';
-import { flagTable, notices } from './flag-table.ts';
+import { flagTable, notices, receiverKinds } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 import { commandHelp, helpText } from './help.ts';
 import { checkLogFlags } from './logs/logs-words.ts';
@@ -51,9 +51,11 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   const timeout = Math.min(flags.timeout * 1_000, longestMs);
   const interval = Math.min(flags.interval, longestMs);
   if (!(flags.speed > 0)) throw new StackError('usage', '--speed takes a number, more than 0');
-  const notify = notices.find((notice) => notice === flags.notify);
-  if (flags.notify !== undefined && notify === undefined) {
-    throw new StackError('usage', `--notify takes ${notices.join(', ')}`);
+  const { notify = [] } = flags;
+  const ways: readonly string[] = command === null ? flagTable.notify.fill : receiverKinds;
+  if (notify.some((way) => !ways.includes(way))) throw new StackError('usage', `--notify takes ${ways.join(', ')}`);
+  if (notices.filter((notice) => notify.includes(notice)).length > 1) {
+    throw new StackError('usage', `--notify takes only one of ${notices.join(', ')}`);
   }
   const named = flags.host?.length ? joinHosts(flags.host) : undefined;
   if (flags.config !== undefined && named !== undefined) {

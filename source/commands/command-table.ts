@@ -1,4 +1,4 @@
-import { type Fill, type FlagWords, shells } from './flag-table.ts';
+import { type Fill, type FlagWords, receiverKinds, shells } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 
 export type Command = {
@@ -27,13 +27,13 @@ export const commands: Readonly<Record<string, Command>> = {
     words: '[PROFILE]',
     most: 1,
     fill: 'profile',
-    flags: ['install'],
+    flags: ['install', 'observe'],
     does: 'build what is missing, start, wait until healthy',
     more: [
       'PROFILE is minimal, backend, full (the default) or proxy. Run again, it does only what is missing. Interrupted, it goes on from there the next time. With --compose-file it starts a stack of your own.',
     ],
     exits: changing,
-    examples: ['paws-top up', 'paws-top up minimal', 'paws-top up --compose-file shop/compose.yaml'],
+    examples: ['paws-top up', 'paws-top up minimal --observe', 'paws-top up --compose-file shop/compose.yaml'],
   },
   down: {
     words: '',
@@ -169,6 +169,21 @@ export const commands: Readonly<Record<string, Command>> = {
     more: ['FILE must not be there yet. Secrets of the stack are left out. Ctrl+C ends it.'],
     exits: { 0: 'done', 1: 'failed' },
     examples: ['paws-top record outage.paws'],
+  },
+  metrics: {
+    words: '',
+    most: 0,
+    flags: ['listen', 'notify', 'heartbeat', 'observe'],
+    own: {
+      notify: { does: `who is told of incidents: ${receiverKinds.join(', ')}`, fill: receiverKinds },
+      observe: { does: 'as up --observe starts it: end when its Prometheus is gone' },
+    },
+    does: 'watch without a screen: serve Prometheus, and send alerts',
+    more: [
+      'Receivers come from PAWS_WEBHOOK_URL, PAWS_NTFY_URL, PAWS_SLACK_URL, PAWS_TEAMS_URL and PAWS_NOTIFY_COMMAND, or from notify in .paws-top.yaml. Ctrl+C ends it.',
+    ],
+    exits: { 0: 'done', 1: 'failed' },
+    examples: ['paws-top metrics', 'paws-top metrics --notify slack --notify command --listen none'],
   },
   replay: {
     words: 'FILE',

@@ -1,6 +1,8 @@
 import { levels } from '../logs/types.ts';
 
 export const notices = ['bell', 'osc9', 'osc777'] as const;
+export const receiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as const;
+export type ReceiverKind = (typeof receiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** What can stand in a place of the command line, for completions: one of these words, or of a kind that is looked up. */
@@ -109,9 +111,16 @@ export const flagTable = {
   speed: { type: 'number', default: 1, value: 'X', does: 'how fast it plays' },
   notify: {
     type: 'string',
-    value: notices.join('|'),
-    does: 'how the terminal tells of a change of the verdict',
-    fill: notices,
+    isMultiple: true,
+    value: 'HOW',
+    does: `${notices.join(', ')}: the terminal tells of a change of the verdict; ${receiverKinds.join(', ')}: is told of incidents; several times for several`,
+    fill: [...notices, ...receiverKinds],
+  },
+  listen: { type: 'string', default: '127.0.0.1:9464', value: 'ADDRESS', does: 'where metrics are served, or none' },
+  observe: {
+    type: 'boolean',
+    default: false,
+    does: 'with Prometheus, exporters, alerting rules and Grafana beside it',
   },
   mouse: {
     type: 'boolean',

@@ -1,6 +1,6 @@
 import { StackError } from '../base/errors.ts';
 import type { Level } from '../logs/types.ts';
-import { flagTable, type notices } from './flag-table.ts';
+import { flagTable } from './flag-table.ts';
 
 type Said = Omit<typeof flagTable, 'help' | 'version'>;
 type Values = { boolean: boolean; number: number; string: string };
@@ -9,7 +9,7 @@ type Read = {
   /** Lines of each service before following; undefined: all. */
   readonly tail: number | undefined;
   readonly level: Level | undefined;
-  readonly notify: (typeof notices)[number] | undefined;
+  readonly notify: readonly string[];
   readonly app: readonly string[];
   /** Bytes, as `logBytes`. */
   readonly archiveSize: number;
@@ -32,6 +32,7 @@ export const defaultFlags = {
   ),
   timeout: 120_000,
   app: [],
+  notify: [],
   archiveSize: 2 ** 30,
   logBytes: 64 * 2 ** 20,
 } as unknown as Flags;

@@ -8,6 +8,8 @@ export type Watching = {
   readonly deadlineMs?: number;
   /** With what comes by itself, and who did it: for who watches for a while, not for one report. */
   readonly whole?: boolean;
+  /** With the series that graphs are drawn from; left out: where it is whole. */
+  readonly keepsFigures?: boolean;
   /** With what was, for who travels in time. */
   readonly keepsPast?: boolean;
 };
@@ -21,6 +23,7 @@ export function openMonitor({
   env,
   deadlineMs = 0.9 * Math.min(1_000, flags.interval),
   whole = false,
+  keepsFigures = whole,
   keepsPast = false,
 }: Watching & {
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'>;
@@ -35,7 +38,7 @@ export function openMonitor({
         hurried: whole,
       }),
     cluster: flags.cluster ?? null,
-    keepsFigures: whole,
+    keepsFigures,
     keepsPast,
     ...(whole ? { openPushes: async () => (await import('../monitor/open-pushes.ts')).openPushes } : {}),
     heartbeat: flags.readOnly

@@ -7,6 +7,7 @@ import type { Doctor } from '../systems/kit/check.ts';
 import type { Drills, JournalEntry, Watch } from '../systems/kit/drills/types.ts';
 import type { Action, Actions } from '../systems/kit/types.ts';
 import type { Means } from '../ui/means.ts';
+import { notices } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 import { endRecording, screenRecording } from './recording/screen-recording.ts';
 
@@ -24,7 +25,7 @@ export type ScreenMeansOptions = {
 
 export type ScreenMeans = {
   readonly means: Partial<Means>;
-  readonly notify: NonNullable<Flags['notify']> | null;
+  readonly notify: (typeof notices)[number] | null;
   readonly mouse: boolean;
   /** Ends what goes on when the screen is left, and says what came of it. */
   readonly close: (say: (line: string) => void) => Promise<void>;
@@ -37,6 +38,10 @@ export async function screenMeans(options: ScreenMeansOptions): Promise<ScreenMe
   const drills = flags.readOnly ? null : await screenDrills(options);
   let logs: Logs | null = null;
   const recording = screenRecording({ env, store: monitor.store, project, version, now: Date.now });
+  const notify = notices.find((notice) => flags.notify.includes(notice)) ?? null;
+  const endNotifying = flags.notify.some((way) => way !== notify)
+    ? await (await import('./metrics/notifying.ts')).notifyBeside(monitor, options)
+    : null;
   recallLater(options);
   return {
     means: {
@@ -52,11 +57,11 @@ export async function screenMeans(options: ScreenMeansOptions): Promise<ScreenMe
       travel: createTravel(monitor),
       recording,
     },
-    notify: flags.notify ?? null,
+    notify,
     mouse: flags.mouse,
     async close(say) {
       logs?.close();
-      await endRecording(recording, say);
+      await Promise.all([endRecording(recording, say), endNotifying?.()]);
     },
   };
 }

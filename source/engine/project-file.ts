@@ -16,6 +16,8 @@ export type ProjectFile = {
   readonly services: Readonly<Record<string, SaidService>>;
   /** What is to survive a drill. */
   readonly apps: readonly App[];
+  /** What is said of a receiver of alerts; its variables need be set only where it is asked for. @throws StackError `usage` */
+  readonly notify?: (kind: string) => unknown;
 };
 /** Variables of the environment are filled in. */
 export type Settings = {
@@ -52,7 +54,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
         : 'no YAML with names at its first level',
     );
   }
-  const { stack, hosts, services, app: _, ...systems } = tree;
+  const { stack, hosts, services, notify, app: _, ...systems } = tree;
 
   const fill = (value: string, place: string): string =>
     value.replace(/\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi, (_, twice?: string, braced?: string, plain?: string) => {
@@ -134,6 +136,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
     apps: appsIn(filled(parseYaml(text)?.app, 'app'), (what) => {
       throw wrong(what);
     }),
+    ...(isNamed(notify) ? { notify: (kind: string) => filled(notify[kind], `notify.${kind}`) } : {}),
     systems: Object.fromEntries(Object.entries(systems).map(([name, value]) => [name, systemIn(name, value)])),
     services: Object.fromEntries(
       Object.entries(isNamed(services) ? services : {}).map(([name, value]) => [name, serviceIn(name, value)]),

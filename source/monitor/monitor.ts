@@ -152,6 +152,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       ...bySystem<Members>((name) =>
         members.read(name, topology?.members ?? [], at, intervalMs * patience(), containers),
       ),
+      ...(topology?.graphs === undefined ? {} : { graphs: topology.graphs }),
       ...heartbeat.read(),
       ...stranded.read(),
     };

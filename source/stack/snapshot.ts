@@ -1,7 +1,7 @@
 import type { Problem } from '../base/errors.ts';
 import type { Beat } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
-import type { Container, System, Via } from '../base/topology.ts';
+import type { Container, Graphs, System, Via } from '../base/topology.ts';
 import type { UsageClaim } from '../base/usage.ts';
 import type { HostView } from '../engine/types.ts';
 import type { BySystem, Members } from '../systems/systems.ts';
@@ -53,6 +53,8 @@ export type Snapshot = {
   readonly containers: readonly (Container & { readonly usage: Reading<UsageClaim> })[];
   /** Absent: nobody, or nobody has looked. */
   readonly stranded?: readonly Stranded[];
+  /** Absent where observe does not run. */
+  readonly graphs?: Graphs;
   /** What becomes of our own writes; absent where none is sent. */
   readonly heartbeat?: { readonly [Kind in System]?: Beat };
 } & BySystem<Members>;

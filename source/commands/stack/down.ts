@@ -13,7 +13,9 @@ import { connectEngine } from '../../engine/connect.ts';
 import { lastLines, type Run } from '../../engine/run.ts';
 import { engineTools } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
+import { observerOf } from '../../systems/find/graphs.ts';
 import { composeProject } from '../action-means.ts';
+import { stopWatcher } from '../metrics/watcher.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { homeFirst } from './down-home.ts';
 import { createProgress, type Output, type Progress } from './progress.ts';
@@ -71,6 +73,7 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
   const { env, stderr } = options;
   const tools = engineTools(engine, options);
   const own = await openComposeProject(options);
+  if (own.own) await endObserving(options, own.name, tools.cli, progress);
   const left = () => resources(tools.cli, own.name);
   const before = await left();
   if (count(before, options.volumes) === 0) {
@@ -94,6 +97,18 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
   progress.done(summary(before, options.volumes));
   return 0;
 }
+
+/** First, since it holds the stack's network. */
+async function endObserving(options: DownOptions, stack: string, cli: Run, progress: Progress): Promise<void> {
+  await stopWatcher(options.env, stack);
+  const found = await resources(cli, observerOf(stack), `label=${observerLabel}`);
+  if (count(found, options.volumes) === 0) return;
+  progress.step('observe');
+  await byLabels(options, cli, found, progress);
+  progress.done(summary(found, options.volumes));
+}
+/** As compose/observe.yaml has it: another's project may have that name, too. */
+const observerLabel = 'paws-top.observe';
 
 /** The data stays, and with the containers goes what may be the last copy of its passwords: another user may have made them. */
 async function keepSecrets(
@@ -123,8 +138,8 @@ type Resources = {
 
 const listDeadlineMs = 30_000;
 
-async function resources(cli: Run, project: string): Promise<Resources> {
-  const filter = ['--filter', `label=com.docker.compose.project=${project}`];
+async function resources(cli: Run, project: string, ...more: readonly string[]): Promise<Resources> {
+  const filter = [`label=com.docker.compose.project=${project}`, ...more].flatMap((one) => ['--filter', one]);
   const ids = async (argv: readonly string[]) => {
     const result = await cli([...argv, ...filter], { timeoutMs: listDeadlineMs });
     // Taken for "nothing is there", it would cost the secrets of data that stays.

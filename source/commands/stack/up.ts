@@ -25,6 +25,8 @@ export type UpOptions = {
   readonly host: string | null;
   /** Whether packages may be installed. */
   readonly install: boolean;
+  /** With Prometheus beside it. */
+  readonly observe?: boolean;
   readonly env: NodeJS.ProcessEnv;
   readonly stderr: Output;
   readonly color: boolean;
@@ -50,6 +52,12 @@ export async function up(options: UpOptions): Promise<number> {
   const project = await openComposeProject(options);
   const profile = options.profile ?? (project.own ? 'full' : null);
   if (profile !== null) requireProfile(project.file, profile);
+  if (options.observe && !project.own) {
+    throw new StackError(
+      'usage',
+      '--observe is for the stack that comes with paws-top; for yours there is `paws-top metrics`',
+    );
+  }
   const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
   const mover = createMover({ ...options, progress });
   let engine: EngineSetup | null = null;
@@ -57,7 +65,10 @@ export async function up(options: UpOptions): Promise<number> {
   try {
     return await untilAborted(options.signal, async () => {
       engine = await setUp(options, progress, early);
-      return bringUp({ ...options, project, profile, progress, mover, early, setup: engine });
+      const given = { ...options, project, profile, progress, mover, early, setup: engine };
+      const code = await bringUp(given);
+      if (code !== 0 || !options.observe) return code;
+      return (await (await import('./up-observe.ts')).observe(given)) ? 0 : 1;
     });
   } catch (error) {
     progress.close('failed');

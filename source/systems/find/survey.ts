@@ -13,6 +13,7 @@ import type { ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
 import { chooseStack } from './choose.ts';
 import { discover, type Roster } from './discovery.ts';
+import { graphsOf } from './graphs.ts';
 import { lookAgainMs, lookInside, mayShow } from './inside.ts';
 import { withNamed } from './named.ts';
 import { recognise } from './recognise.ts';
@@ -49,7 +50,8 @@ export async function survey(
   const again = isAsked ? { againMs: askedWithinMs } : mayShow(own) ? { againMs: lookAgainMs } : {};
   const shipped = own.some(({ labels }) => isShipped(labels));
   const all = said === null ? found : await withMembers(found, said);
-  return { ...all, ...again, ...(shipped ? { shipped: true } : {}) };
+  const topology = { ...all.topology, ...(shipped ? await graphsOf(engine, listed, all.topology.stack) : {}) };
+  return { ...all, topology, ...again, ...(shipped ? { shipped: true } : {}) };
 }
 
 /** Compose takes some 100 ms to read a project. */

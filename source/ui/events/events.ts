@@ -7,6 +7,7 @@ import { insideOf } from '../../text/box.ts';
 import { type Filter, filterFor, keep } from '../../text/filter.ts';
 import { hung, type Spans, span } from '../../text/spans.ts';
 import { reasonsOf } from '../frame/header.ts';
+import { incidentLinked, reasonLinked } from '../frame/links.ts';
 import type { Body, Drawn, Model } from '../frame/screen.ts';
 import { type Lines, type Range, scrolled } from '../frame/scroll.ts';
 import { incidentKey, type Layer, type Shown, selectedEvent } from '../layers.ts';
@@ -34,7 +35,9 @@ export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>,
     slice: (from, to) => [
       ...events.slice(from, to).map((event) => eventSpans(event, columns, view?.incidents)),
       ...part(between, events.length, from, to),
-      ...part(incidents, firstIncident, from, to).map((incident) => incidentSpans(incident, columns)),
+      ...part(incidents, firstIncident, from, to).map((incident) =>
+        incidentLinked(incidentSpans(incident, columns), view, incident),
+      ),
       ...part(after, firstReason, from, to),
     ],
   };
@@ -43,7 +46,9 @@ export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>,
   const wholeOf = (index: number): readonly Spans[] => {
     const [event, incident] = [events[index], incidents[index - events.length]];
     if (event !== undefined) return eventLines(event, columns, view?.incidents);
-    return incident === undefined ? [] : incidentLines(incident, columns);
+    return incident === undefined
+      ? []
+      : incidentLines(incident, columns).map((line) => incidentLinked(line, view, incident));
   };
   const linesOf = (index: number): Range => {
     const from = index < events.length ? index : index + between.length;
@@ -88,7 +93,9 @@ function reasonLines(filter: Filter, model: Model, columns: number): readonly Sp
     [],
     [span(reasons.length === 0 ? `${when}: no reason for concern` : when, 'strong')],
     ...reasons.flatMap((reason) => [
-      ...hung([levelMark(reason.level), span(' ')], reason.text, columns),
+      ...hung([levelMark(reason.level), span(' ')], reason.text, columns).map((line) =>
+        reasonLinked(line, view, reason),
+      ),
       ...(state.past === null && !state.replay ? hintLines(reason, model, columns) : []),
     ]),
   ];

@@ -10,6 +10,7 @@ import { systems } from '../../systems/systems.ts';
 import { joinSpans, paintEnds, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { clean } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
+import { reasonLinked } from './links.ts';
 import { pastMarks, recordMarks, type TimeMarks, timeOfDay } from './time-marks.ts';
 
 export type HeaderOptions = {
@@ -114,7 +115,8 @@ export function reasonLines(view: View | null, columns: number, most: number, no
   return shown.map((reason, index) => {
     const more = hidden > 0 && index === shown.length - 1 ? ` +${hidden} more (v)` : '';
     const room = columns - 2 - more.length;
-    return ` ${paintLine([levelMark(reason.level), span(` ${clean(reason.text)}`)], room, theme)}${theme.paint.faint(more)} `;
+    const line = reasonLinked([levelMark(reason.level), span(` ${clean(reason.text)}`)], view, reason);
+    return ` ${paintLine(line, room, theme)}${theme.paint.faint(more)} `;
   });
 }
 

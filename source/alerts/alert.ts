@@ -1,0 +1,195 @@
+import type { Part } from '../base/events.ts';
+import { ranks, worst } from '../base/levels.ts';
+import type { View } from '../monitor/types.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import type { Incident } from '../stack/incidents.ts';
+import { basesOf, servedBy } from '../stack/parts.ts';
+import type { Level, Reason } from '../stack/report.ts';
+import { isWritable } from '../stack/writable.ts';
+import { systemNames } from '../systems/by-system.ts';
+
+/**
+ * Incidents that a person takes for one: those that drag each other along, and those that come again at once. It outlives the
+ * process, which the incidents do not. Times are epoch ms.
+ */
+export type Alert = {
+  readonly id: string;
+  readonly parts: readonly Part[];
+  readonly from: number;
+  /** When it was first and last looked at. */
+  readonly noticedAt: number;
+  readonly seenAt: number;
+  readonly level: Level;
+  readonly levelSince: number;
+  /** The worst that it was since the last message, and why. */
+  readonly peak: Level;
+  readonly reasons: readonly string[];
+  /** What the receiver takes it to be; null: it knows nothing of it. */
+  readonly told: Level | null;
+  readonly cause: { readonly text: string; readonly by: string | null; readonly at: number } | null;
+  readonly members: readonly string[];
+  readonly outages: Readonly<Partial<Record<Part, Outage>>>;
+  /** How often it has come. */
+  readonly times: number;
+  readonly unwellMs: number;
+  /** For so long nobody looked while it went on: what ended meanwhile seems longer by up to that. */
+  readonly unwatchedMs: number;
+};
+
+/** `since`: null: writes are taken. `lostMs`: as in an incident; null: nobody looked. */
+type Outage = { readonly since: number | null; readonly longestMs: number; readonly lostMs: number | null };
+
+export type News = { readonly event: 'opened' | 'updated' | 'closed'; readonly alert: Alert };
+export type Seen = Pick<View, 'report' | 'incidents'>;
+
+/** What follows from a cause has shown by then, and a late answer has come. */
+const gatherMs = 5_000;
+/** What comes again within this time has not been over. */
+const quietMs = 15_000;
+/** Most of what gets better is over soon after, which is told then. */
+const betterMs = 120_000;
+const mostMembers = 50;
+const mostReasons = 5;
+
+/** The alerts after one more look, and what is to be told of them. Pure. */
+export function alertsAfter(
+  before: readonly Alert[],
+  seen: Seen,
+  now: number,
+): { readonly alerts: readonly Alert[]; readonly news: readonly News[] } {
+  const all = seen.report.verdict.reasons.filter(({ level }) => level !== 'ok');
+  const isBlind = all.length > 0 && all.every(({ system }) => system === 'engine');
+  const alerts: Alert[] = [];
+  const news: News[] = [];
+  // A late answer shortly before is not the beginning of what has a cause.
+  const hasCause = seen.incidents.some(({ to, cause }) => to === null && cause !== null);
+  const kept = hasCause
+    ? before.filter((one) => one.told !== null || one.level !== 'ok' || certainSince(one) !== null)
+    : before;
+  for (const old of all.reduce((known, { system }) => withPart(known, system, now), kept)) {
+    if (isBlind && !old.parts.includes('engine')) {
+      alerts.push(resumed(old, now));
+      continue;
+    }
+    const reasons = all.filter(({ system }) => old.parts.includes(system));
+    const alert = withIncidents(withReasons(old, reasons, now), seen);
+    const event = dueOf(alert);
+    const current = event === 'updated' ? { ...alert, peak: alert.level, reasons: textsOf(reasons) } : alert;
+    if (event !== null) news.push({ event, alert: current });
+    if (event === 'opened' || event === 'updated') alerts.push({ ...current, told: current.peak });
+    else if (!isOver(alert)) alerts.push(alert);
+  }
+  return { alerts, news };
+}
+
+/** The same after a time in which nobody looked. */
+export const resumed = (alert: Alert, now: number): Alert => ({
+  ...alert,
+  seenAt: now,
+  unwatchedMs: alert.unwatchedMs + (alert.level === 'ok' ? 0 : Math.max(0, now - alert.seenAt)),
+});
+
+const isOver = ({ level, levelSince, seenAt }: Alert): boolean => level === 'ok' && seenAt - levelSince >= quietMs;
+
+/** Since when it is more than late answers; null: it may be just that. */
+function certainSince({ cause, outages, noticedAt }: Alert): number | null {
+  if (cause !== null) return Math.max(cause.at, noticedAt);
+  return Object.values(outages).some(({ longestMs }) => longestMs > 0) ? noticedAt : null;
+}
+
+function dueOf(alert: Alert): News['event'] | null {
+  const { told, level, seenAt, levelSince, unwellMs } = alert;
+  if (told === null) return Math.max(unwellMs, seenAt - (certainSince(alert) ?? seenAt)) >= gatherMs ? 'opened' : null;
+  if (level === 'ok') return isOver(alert) ? 'closed' : null;
+  return level !== told && seenAt - levelSince >= (ranks[level] > ranks[told] ? gatherMs : betterMs) ? 'updated' : null;
+}
+
+/** A part that is not well belongs to what has just begun, or to what drags it along; else it is news of its own. */
+function withPart(alerts: readonly Alert[], part: Part, now: number): readonly Alert[] {
+  if (alerts.some(({ parts }) => parts.includes(part))) return alerts;
+  const host = alerts.find(
+    ({ parts, told, peak, level }) =>
+      (told === null && level !== 'ok') ||
+      parts.some((other) => servedBy(part) === other || (peak === 'down' && basesOf(part).includes(other))),
+  );
+  if (host !== undefined) return alerts.map((one) => (one === host ? { ...one, parts: [...one.parts, part] } : one));
+  const begun: Alert = {
+    id: `${part}-${now}`,
+    parts: [part],
+    from: now,
+    noticedAt: now,
+    seenAt: now,
+    level: 'unknown',
+    levelSince: now,
+    peak: 'unknown',
+    reasons: [],
+    told: null,
+    cause: null,
+    members: [],
+    outages: {},
+    times: 1,
+    unwellMs: 0,
+    unwatchedMs: 0,
+  };
+  return [...alerts, begun];
+}
+
+const textsOf = (reasons: readonly Reason[]): readonly string[] =>
+  reasons.slice(0, mostReasons).map(({ text }) => text);
+
+function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Alert {
+  const level = worst(reasons);
+  const wasWell = alert.level === 'ok';
+  const isPeak = ranks[level] > ranks[alert.peak] || (level === alert.peak && alert.told === null);
+  return {
+    ...alert,
+    ...(isPeak ? { peak: level, reasons: textsOf(reasons) } : {}),
+    seenAt: now,
+    level,
+    // A clock that was put back must not hold back what is due.
+    levelSince: level === alert.level ? Math.min(alert.levelSince, now) : now,
+    members: [...alert.members, ...reasons.flatMap(({ member }) => member ?? [])],
+    times: alert.times + (wasWell && level !== 'ok' ? 1 : 0),
+    unwellMs: alert.unwellMs + (wasWell ? 0 : Math.max(0, now - alert.seenAt)),
+  };
+}
+
+function withIncidents(alert: Alert, { incidents, report }: Seen): Alert {
+  const own = incidents.filter(({ system, to }) => alert.parts.includes(system) && (to ?? Infinity) > alert.noticedAt);
+  const first = own.find(({ cause }) => cause !== null && cause.system === undefined);
+  // After a restart the first incident is a later one.
+  const latest = alert.cause?.at ?? (alert.told === null ? Infinity : alert.noticedAt);
+  const outages = systemNames.flatMap((system) => {
+    if (!alert.parts.includes(system)) return [];
+    const writable = clustersIn(report, system).map((cluster) => isWritable(system, cluster.report));
+    const itsOwn = own.filter((incident) => incident.system === system);
+    const outage = outageAfter(alert.outages[system], writable, itsOwn, alert.seenAt);
+    return outage.since === null && outage.longestMs === 0 ? [] : [[system, outage] as const];
+  });
+  return {
+    ...alert,
+    ...(first?.cause == null || first.from > latest ? {} : { cause: { ...first.cause, at: first.from } }),
+    from: Math.min(alert.from, ...own.map(({ from }) => from)),
+    members: [...new Set([...alert.members, ...own.flatMap(({ affected }) => affected)])].slice(0, mostMembers),
+    outages: Object.fromEntries(outages),
+  };
+}
+
+/** Incidents time it exactly; one that began before this process did is timed by the reports. */
+function outageAfter(
+  known: Outage | undefined,
+  writable: readonly (boolean | null)[],
+  incidents: readonly Incident[],
+  now: number,
+): Outage {
+  const was = known?.since ?? null;
+  const timed = incidents.flatMap(({ outageSince }) => outageSince ?? []);
+  const isOut = timed.length > 0 || writable.includes(false) || (was !== null && writable.includes(null));
+  const untimed = !isOut && was !== null && !incidents.some(({ from, outageMs }) => from <= was && outageMs !== 0);
+  const lost = [known, ...incidents].flatMap((one) => one?.lostMs ?? []);
+  return {
+    since: isOut ? Math.min(was ?? now, ...timed) : null,
+    longestMs: Math.max(known?.longestMs ?? 0, untimed ? now - was : 0, ...incidents.map((one) => one.outageMs ?? 0)),
+    lostMs: lost.length === 0 ? null : Math.max(...lost),
+  };
+}

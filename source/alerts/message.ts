@@ -1,0 +1,92 @@
+import type { Part } from '../base/events.ts';
+import { list } from '../base/format.ts';
+import { span } from '../stack/incident-text.ts';
+import { takerOf } from '../stack/parts.ts';
+import type { Level } from '../stack/report.ts';
+import { clean } from '../text/text.ts';
+import type { News } from './alert.ts';
+
+/** The contract of a webhook's body and a command's input; README.md has the fields. */
+export type Message = {
+  readonly schema: 1;
+  readonly id: string;
+  readonly incident: string;
+  readonly event: News['event'];
+  readonly at: string;
+  readonly stack: string;
+  readonly level: Level;
+  readonly title: string;
+  readonly text: string;
+  readonly cause: string | null;
+  readonly by: string | null;
+  readonly reasons: readonly string[];
+  readonly systems: readonly Part[];
+  readonly members: readonly string[];
+  readonly from: string;
+  readonly to: string | null;
+  readonly durationMs: number;
+  readonly outages: readonly {
+    readonly system: Part;
+    readonly ms: number;
+    readonly ongoing: boolean;
+    readonly lostMs: number | null;
+  }[];
+  readonly times: number;
+  readonly unwatchedMs: number;
+};
+type Facts = Omit<Message, 'title' | 'text'>;
+
+const iso = (at: number): string => new Date(at).toISOString();
+const line = (text: string): string => clean(text, 300).toWellFormed();
+
+export function messageOf({ event, alert }: News, stack: string): Message {
+  const { cause, seenAt, from } = alert;
+  const to = event === 'closed' ? alert.levelSince : null;
+  const facts: Facts = {
+    schema: 1,
+    id: `${alert.id}-${event}-${seenAt}`,
+    incident: alert.id,
+    event,
+    at: iso(seenAt),
+    stack: line(stack),
+    level: to === null ? alert.peak : 'ok',
+    cause: cause === null ? null : line(cause.text),
+    by: cause?.by == null ? null : line(cause.by),
+    reasons: alert.reasons.map(line),
+    systems: alert.parts,
+    members: alert.members.map(line),
+    from: iso(from),
+    to: to === null ? null : iso(to),
+    durationMs: Math.max(0, Math.round((to ?? seenAt) - from)),
+    outages: alert.parts.flatMap((system) => {
+      const outage = alert.outages[system];
+      if (outage === undefined) return [];
+      const { since, longestMs, lostMs } = outage;
+      const ms = Math.round(since === null ? longestMs : (to ?? seenAt) - since);
+      return [{ system, ms, ongoing: since !== null && to === null, lostMs }];
+    }),
+    times: alert.times,
+    unwatchedMs: Math.round(alert.unwatchedMs),
+  };
+  return { ...facts, title: titleOf(facts), text: textOf(facts) };
+}
+
+function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs }: Facts): string {
+  const caused = cause === null || by === null || by.startsWith('action') ? cause : `${cause} by ${by}`;
+  const why = (event === 'updated' ? null : caused) ?? reasons[0];
+  const state = event === 'closed' ? `${list(systems)} ok again after ${span(durationMs)}` : level;
+  return `${stack}: ${state}${why === undefined ? '' : ` – ${why}`}`;
+}
+
+function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: Facts): string {
+  return [
+    ...(event === 'closed' ? [] : reasons),
+    ...outages.map(({ system, ms, ongoing, lostMs }) => {
+      const lost = lostMs === 0 ? ', no acknowledged write lost' : `, the writes of ${span(lostMs ?? 0)} lost`;
+      return `${system}: ${span(ms)} without a ${takerOf(system)}${ongoing ? ' so far' : lostMs === null ? '' : lost}`;
+    }),
+    `Began ${from.slice(0, 19).replace('T', ' ')} UTC${members.length === 0 ? '' : `; concerns ${list(members)}`}.`,
+    ...(times > 1 ? [`It came ${times} times.`] : []),
+    ...(unwatchedMs > 0 ? [`Nobody watched for ${span(unwatchedMs)}: times may be too long by up to that.`] : []),
+  ].join('\n');
+}

@@ -1,0 +1,94 @@
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Lock, tryLock } from '../drills/journal/lock.ts';
+import { keepingIn, stateDir } from '../engine/state-dir.ts';
+import { isSettled } from '../monitor/settled.ts';
+import type { Store } from '../monitor/types.ts';
+import { type Alert, alertsAfter, resumed } from './alert.ts';
+import { deliver } from './deliver.ts';
+import { messageOf } from './message.ts';
+import { type OutboxOptions, openOutbox } from './outbox.ts';
+import type { Receiver } from './receivers.ts';
+
+export type NotifierOptions = Pick<OutboxOptions, 'say'> & {
+  readonly store: Store;
+  readonly env: NodeJS.ProcessEnv;
+  /** null: the one that is found. */
+  readonly project: string | null;
+  readonly cluster: string | null;
+  readonly signal: AbortSignal;
+};
+
+const deadlineMs = 30_000;
+const lookMs = 1_000;
+/** On a busy machine first answers are late, which is no trouble of the stack. */
+const firstAnswersMs = 10_000;
+/** An open alert is on disk as it was so long ago at most; a change of its level at once. */
+const keepMs = 5_000;
+
+/**
+ * Tells one receiver of incidents until it is aborted. Of several processes with the same receiver one does, and the next takes
+ * over when that one ends. @throws StackError `precondition` where the state directory can't be written
+ */
+export async function notify(receiver: Receiver, options: NotifierOptions): Promise<void> {
+  const { store, env, say, signal } = options;
+  const turn = await awaitTurn(receiver, options);
+  if (turn === null) return;
+  const outbox = await openOutbox({
+    path: join(turn.folder, 'outbox.json'),
+    send: (message, onHanded) => deliver(receiver, message, { env, deadlineMs, onHanded }),
+    say,
+  });
+  let alerts: readonly Alert[] | null = null;
+  let keptAt = 0;
+  const begun = performance.now();
+  const look = (): void => {
+    const view = store.get();
+    if (!isSettled(view)) return;
+    const isUnsure = view.report.verdict.reasons.some(({ level }) => level === 'unknown');
+    if (alerts === null && isUnsure && performance.now() - begun < firstAnswersMs) return;
+    const now = view.snapshot.at;
+    const before = alerts ?? outbox.left.map((alert) => resumed(alert, now));
+    const next = alertsAfter(before, view, now);
+    alerts = next.alerts;
+    const isStale = alerts.length > 0 && Math.abs(now - keptAt) >= keepMs;
+    if (next.news.length === 0 && !isStale && gistOf(before) === gistOf(alerts)) return;
+    keptAt = now;
+    outbox.keep(
+      alerts,
+      next.news.map((news) => messageOf(news, turn.stack)),
+    );
+  };
+  const unsubscribe = store.subscribe(look);
+  look();
+  if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+  unsubscribe();
+  await outbox.close();
+  await turn.lock.release();
+}
+
+const gistOf = (alerts: readonly Alert[]): string =>
+  JSON.stringify(alerts.map(({ level, cause, outages }) => [level, cause, outages]));
+
+/** null: aborted before. */
+async function awaitTurn(
+  receiver: Receiver,
+  { store, env, project, cluster, say, signal }: NotifierOptions,
+): Promise<{ readonly stack: string; readonly folder: string; readonly lock: Lock } | null> {
+  const where = receiver.kind === 'command' ? receiver.command : receiver.url;
+  const key = createHash('sha256').update(`${cluster} ${where}`).digest('hex').slice(0, 16);
+  let isSaid = false;
+  while (!signal.aborted) {
+    const stack = project ?? store.get()?.snapshot.stack ?? '';
+    if (stack !== '') {
+      const folder = join(stateDir(env, encodeURIComponent(stack)), 'alerts', `${receiver.kind}-${key}`);
+      const lock = await keepingIn(folder, () => tryLock(join(folder, 'lock')));
+      if ('release' in lock) return { stack, folder, lock };
+      if (!isSaid) say(`process ${lock.heldBy.pid} notifies it already; this one takes over when that ends`, 'info');
+      isSaid = true;
+    }
+    await sleep(lookMs, undefined, { signal }).catch(() => {}); // aborted
+  }
+  return null;
+}

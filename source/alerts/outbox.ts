@@ -1,0 +1,120 @@
+import { existsSync } from 'node:fs';
+import { readFile, rename } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { toProblem } from '../base/errors.ts';
+import { writePrivately } from '../engine/state-dir.ts';
+import type { Alert } from './alert.ts';
+import type { Failure } from './deliver.ts';
+import type { Message } from './message.ts';
+
+/** One file has both, so that no crash finds an alert told and its message not queued. */
+type Kept = { readonly version: 1; readonly alerts: readonly Alert[]; readonly queue: readonly Message[] };
+
+export type Outbox = {
+  /** What was open when the process before ended. */
+  readonly left: readonly Alert[];
+  keep(alerts: readonly Alert[], messages: readonly Message[]): void;
+  close(): Promise<void>;
+};
+
+export type OutboxOptions = {
+  readonly path: string;
+  readonly send: (message: Message, onHanded: () => void) => Promise<Failure | null>;
+  readonly say: (text: string, level: 'info' | 'warning') => void;
+};
+
+const mostQueued = 200;
+const pauseMs = { first: 1_000, most: 30_000, asked: 300_000 };
+/** A refusal comes sooner: a receiver that has had a message for so long is working on it. */
+const workingMs = 250;
+
+/** The messages for one receiver, on disk before they are sent, and sent in their order. */
+export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Outbox> {
+  let { alerts, queue } = await read(path, say);
+  /** Is not on disk meanwhile: after a crash it would be sent twice. */
+  let handed: Message | null = null;
+  let saved = Promise.resolve();
+  let isUnsaved = false;
+  let wake = (): void => {};
+  const closing = new AbortController();
+
+  function save(): Promise<void> {
+    saved = saved.then(async () => {
+      const kept: Kept = { version: 1, alerts, queue: queue.filter((one) => one !== handed) };
+      const trouble = await writePrivately(path, JSON.stringify(kept)).then(() => null, toProblem);
+      // A full disk is a time to be told of trouble, not to fall silent.
+      if (trouble !== null && !isUnsaved) say(`its queue is kept in memory only: ${trouble.message}`, 'warning');
+      isUnsaved = trouble !== null;
+    });
+    return saved;
+  }
+
+  async function attempt(message: Message): Promise<Failure | null> {
+    let timer: NodeJS.Timeout | undefined;
+    const failure = await send(message, () => {
+      timer = setTimeout(() => {
+        handed = message;
+        void save();
+      }, workingMs);
+    });
+    clearTimeout(timer);
+    handed = null;
+    if (failure?.again !== true) queue = queue.filter((one) => one !== message);
+    await save();
+    return failure;
+  }
+
+  async function work(): Promise<void> {
+    const { signal } = closing;
+    let failures = 0;
+    while (!signal.aborted) {
+      const [message] = queue;
+      if (message === undefined) {
+        await new Promise<void>((resolve) => (wake = resolve));
+        continue;
+      }
+      await saved;
+      const failure = await attempt(message);
+      if (failure === null) say(`sent: ${message.title}`, 'info');
+      else if (!failure.again) say(`${failure.why}; not sent again: ${message.title}`, 'warning');
+      else if (failures === 0) say(`${failure.why}; its messages wait`, 'warning');
+      failures = failure?.again ? failures + 1 : 0;
+      if (failures === 0) continue;
+      const backoffMs = Math.min(pauseMs.most, pauseMs.first * 2 ** (failures - 1));
+      const askedMs = Math.min(pauseMs.asked, failure?.afterMs ?? 0);
+      await sleep(Math.max(backoffMs, askedMs), undefined, { signal }).catch(() => {}); // closed
+    }
+  }
+
+  const working = work();
+  return {
+    left: alerts,
+    keep(open, messages) {
+      const all = [...queue, ...messages];
+      for (const { title } of all.slice(0, -mostQueued)) say(`too many messages wait; dropped: ${title}`, 'warning');
+      alerts = open;
+      queue = all.slice(-mostQueued);
+      void save();
+      wake();
+    },
+    async close() {
+      closing.abort();
+      wake();
+      await Promise.race([working, sleep(2 * workingMs)]);
+      await saved;
+    },
+  };
+}
+
+async function read(path: string, say: OutboxOptions['say']): Promise<Omit<Kept, 'version'>> {
+  if (existsSync(path)) {
+    const kept: Partial<Kept> | null = await readFile(path, 'utf8')
+      .then(JSON.parse)
+      .catch(() => null);
+    const { version, alerts, queue } = kept ?? {};
+    if (version === 1 && Array.isArray(alerts) && Array.isArray(queue)) return { alerts, queue };
+    await rename(path, `${path}.unread`);
+    say(`its queue is damaged or of a newer paws-top, and put aside as ${path}.unread`, 'warning');
+  }
+  return { alerts: [], queue: [] };
+}

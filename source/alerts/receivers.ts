@@ -1,0 +1,50 @@
+import { StackError } from '../base/errors.ts';
+import type { ReceiverKind } from '../commands/flag-table.ts';
+
+/** All but its kind may be a secret. */
+export type Receiver = { readonly kind: 'command'; readonly command: string } | HttpReceiver;
+export type HttpReceiver = {
+  readonly kind: Exclude<ReceiverKind, 'command'>;
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+};
+
+/**
+ * From the environment, else from what the project's file has under `notify`.
+ * @throws StackError `usage`, without a word of the value
+ */
+export async function receiverOf(
+  kind: ReceiverKind,
+  env: NodeJS.ProcessEnv,
+  fromFile: (kind: ReceiverKind) => Promise<unknown>,
+): Promise<Receiver> {
+  const variable = kind === 'command' ? 'PAWS_NOTIFY_COMMAND' : `PAWS_${kind.toUpperCase()}_URL`;
+  const wrong = (what: string): StackError => new StackError('usage', `--notify ${kind} ${what}`);
+  const said = env[variable] || (await fromFile(kind));
+  if (!said) throw wrong(`needs ${variable}, or notify.${kind} in .paws-top.yaml`);
+  if (kind === 'command') {
+    if (typeof said !== 'string') throw wrong('takes one line for the shell');
+    return { kind, command: said };
+  }
+  const { url, header, ...others }: Record<string, unknown> = typeof said === 'object' ? { ...said } : { url: said };
+  if (Object.keys(others).length > 0) throw wrong('takes a URL, or { url, header }');
+  const parsed = typeof url === 'string' ? URL.parse(url) : null;
+  if (parsed === null || !/^https?:$/.test(parsed.protocol))
+    throw wrong('takes a URL that begins with http:// or https://');
+  if (!isDecodable(`${parsed.username}:${parsed.password}`)) throw wrong('takes a % in a password as %25');
+  const line = env[`PAWS_${kind.toUpperCase()}_HEADER`] || header;
+  if (!line) return { kind, url: parsed.href, headers: {} };
+  const [, name, value] = /^([\w-]+): *([ -~]+)$/.exec(String(line).trim()) ?? [];
+  if (name === undefined || value === undefined) throw wrong('takes a header as "Name: value", one line of ASCII');
+  return { kind, url: parsed.href, headers: { [name]: value } };
+}
+
+/** Node decodes user and password for each request, and throws where it can't. */
+function isDecodable(text: string): boolean {
+  try {
+    decodeURIComponent(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

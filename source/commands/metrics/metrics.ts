@@ -1,0 +1,56 @@
+import { setFlagsFromString } from 'node:v8';
+import { StackError } from '../../base/errors.ts';
+import { plain } from '../../base/format.ts';
+import { createCounters } from '../../metrics/counters.ts';
+import { gaugesOf } from '../../metrics/gauges.ts';
+import { serveMetrics } from '../../metrics/server.ts';
+import { isSettled } from '../../monitor/settled.ts';
+import type { Level } from '../../stack/report.ts';
+import type { CommandMeans } from '../command-means.ts';
+import { whenAborted } from '../logs/logs-choice.ts';
+import { openMonitor } from '../open-monitor.ts';
+import { watchDrillReports } from '../recording/recording-drills.ts';
+import { notifyAll, receiversOf } from './notifying.ts';
+import { asWatcher } from './watcher.ts';
+
+/**
+ * `paws-top metrics`: watches without a screen until it is interrupted, serves what it sees, and notifies. An engine that can't be
+ * had is seen too. Exits 0. @throws StackError `usage`, `precondition`
+ */
+export async function metrics({ flags, env, stderr, ended }: CommandMeans): Promise<number> {
+  const receivers = await receiversOf({ flags, env });
+  if (flags.listen === 'none' && receivers.length === 0) {
+    throw new StackError('usage', 'with --listen none and without --notify there is nothing to do');
+  }
+  const say = (text: string): void => void stderr.write(`${new Date().toISOString()} ${plain(text)}\n`);
+  const monitor = openMonitor({ flags, env, whole: true, keepsFigures: false });
+  const { store } = monitor;
+  const counters = createCounters();
+  const read = () => {
+    const view = store.get();
+    return isSettled(view) ? [...gaugesOf(view), ...counters.families()] : null;
+  };
+  const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, read);
+  if (server !== null) say(`metrics at ${server.url}`);
+  const signal = flags.observe ? AbortSignal.any([ended(), await asWatcher(store, env, flags.project)]) : ended();
+  let level: Level | null = null;
+  store.subscribe(() => {
+    const view = store.get();
+    if (!isSettled(view)) return;
+    counters.see(view, performance.now());
+    const { stack, verdict } = view.report;
+    if (verdict.level !== level) say([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
+    level = verdict.level;
+  });
+  const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.drilled);
+  setFlagsFromString('--semi-space-growth-factor=1'); // as for the screen: it runs all day
+  monitor.sampleOnly(new Set());
+  monitor.start();
+  try {
+    await Promise.all([notifyAll(receivers, { flags, env, store, signal, say }), whenAborted(signal)]);
+    return 0;
+  } finally {
+    server?.close();
+    await Promise.all([drills.close(), monitor.stop()]);
+  }
+}

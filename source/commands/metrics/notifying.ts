@@ -1,0 +1,68 @@
+import { notify } from '../../alerts/notifier.ts';
+import type { OutboxOptions } from '../../alerts/outbox.ts';
+import { type Receiver, receiverOf } from '../../alerts/receivers.ts';
+import { StackError } from '../../base/errors.ts';
+import type { ProjectFile } from '../../engine/project-file.ts';
+import type { Monitor, Store } from '../../monitor/types.ts';
+import { receiverKinds } from '../flag-table.ts';
+import type { Flags } from '../flags.ts';
+
+type Given = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
+
+/** Those that `--notify` names. @throws StackError `usage` */
+export function receiversOf(given: Given): Promise<readonly Receiver[]> {
+  let file: Promise<ProjectFile | null> | undefined;
+  const fromFile = async (kind: string): Promise<unknown> => {
+    file ??= projectFile(given);
+    return (await file)?.notify?.(kind);
+  };
+  const kinds = receiverKinds.filter((kind) => given.flags.notify.includes(kind));
+  return Promise.all(kinds.map((kind) => receiverOf(kind, given.env, fromFile)));
+}
+
+async function projectFile({ flags, env }: Given): Promise<ProjectFile | null> {
+  const [{ connectEngine }, { survey }, { saidOf }] = await Promise.all([
+    import('../../engine/connect.ts'),
+    import('../../systems/find/survey.ts'),
+    import('../../systems/find/said.ts'),
+  ]);
+  const engine = await connectEngine({ host: flags.host ?? null, env });
+  try {
+    if (engine.listed !== undefined) return engine.listed;
+    const all = await engine.list();
+    const stack = flags.project ?? (await survey(engine, all, { project: null })).topology.stack;
+    return await saidOf(all.filter(({ container }) => container.project === stack));
+  } finally {
+    engine.close();
+  }
+}
+
+/** Until it is aborted; none waits for another. */
+export async function notifyAll(
+  receivers: readonly Receiver[],
+  { flags, say, ...rest }: Given & Pick<OutboxOptions, 'say'> & { readonly store: Store; readonly signal: AbortSignal },
+): Promise<void> {
+  const { project = null, cluster = null } = flags;
+  const each = receivers.map((receiver) =>
+    notify(receiver, { ...rest, project, cluster, say: (text, level) => say(`${receiver.kind}: ${text}`, level) }),
+  );
+  await Promise.all(each);
+}
+
+/** Beside the screen, whose timeline has what becomes of the messages. Resolves with what ends it. */
+export async function notifyBeside(monitor: Monitor, given: Given): Promise<() => Promise<void>> {
+  const receivers = await receiversOf(given);
+  const closing = new AbortController();
+  const say: OutboxOptions['say'] = (text, level) =>
+    monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level, text });
+  const done = notifyAll(receivers, { ...given, store: monitor.store, signal: closing.signal, say }).catch(
+    (error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      say(`nobody is notified: ${error.message}`, 'warning');
+    },
+  );
+  return () => {
+    closing.abort();
+    return done;
+  };
+}

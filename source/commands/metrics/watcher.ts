@@ -1,0 +1,76 @@
+/** The `paws-top metrics` that observe scrapes. It runs on this machine: in a container it would need the engine's socket. */
+import { spawn } from 'node:child_process';
+import { open, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { holderOf, tryLock } from '../../drills/journal/lock.ts';
+import { isAlive } from '../../drills/journal/owner.ts';
+import { stateDir } from '../../engine/state-dir.ts';
+import type { Store } from '../../monitor/types.ts';
+
+/** As compose/observe/prometheus.yml has it. */
+const port = 9465;
+/** Prometheus may be made anew meanwhile. */
+const orphanedMs = 60_000;
+const deadlineMs = { start: 30_000, stop: 5_000 };
+const lookMs = 50;
+
+const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDir(env, project), 'watcher');
+
+/** Makes this process the one. Aborts when observe has gone without a word. @throws StackError */
+export async function asWatcher(
+  store: Store,
+  env: NodeJS.ProcessEnv,
+  project: string | undefined,
+): Promise<AbortSignal> {
+  if (project === undefined) throw new StackError('usage', 'metrics --observe needs --project');
+  const lock = await tryLock(lockOf(env, project));
+  if ('heldBy' in lock) throw new StackError('precondition', `process ${lock.heldBy.pid} serves observe already`);
+  const orphaned = new AbortController();
+  const timer = setTimeout(() => orphaned.abort(), orphanedMs);
+  store.subscribe(() => {
+    if (store.get()?.snapshot.graphs !== undefined) timer.refresh();
+  });
+  return orphaned.signal;
+}
+
+/** Starts it in place of one that runs, which may be of an older paws-top. Its pid. @throws StackError `rejected` */
+export async function startWatcher(options: {
+  readonly env: NodeJS.ProcessEnv;
+  readonly project: string;
+  readonly host: string;
+  readonly address: string;
+}): Promise<number> {
+  const { env, project, host, address } = options;
+  await stopWatcher(env, project);
+  const path = join(stateDir(env, project), 'watcher.log');
+  const log = await open(path, 'w', 0o600);
+  const words = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
+  const child = spawn(process.execPath, [process.argv[1] ?? '', ...words, '--host', host], {
+    env,
+    detached: true,
+    stdio: ['ignore', log.fd, log.fd],
+  });
+  child.unref();
+  await log.close();
+  for (
+    const end = performance.now() + deadlineMs.start;
+    child.exitCode === null && performance.now() < end;
+    await sleep(lookMs)
+  ) {
+    const holder = await holderOf(lockOf(env, project));
+    if (holder !== null) return holder.pid;
+  }
+  child.kill();
+  throw new StackError('rejected', `paws-top metrics did not start: ${(await readFile(path, 'utf8')).trim()}`);
+}
+
+export async function stopWatcher(env: NodeJS.ProcessEnv, project: string): Promise<void> {
+  const holder = await holderOf(lockOf(env, project));
+  if (holder === null) return;
+  process.kill(holder.pid, 'SIGTERM');
+  for (const end = performance.now() + deadlineMs.stop; await isAlive(holder); await sleep(lookMs)) {
+    if (performance.now() > end) return void process.kill(holder.pid, 'SIGKILL');
+  }
+}

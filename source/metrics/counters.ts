@@ -1,0 +1,111 @@
+import type { Part } from '../base/events.ts';
+import type { View } from '../monitor/types.ts';
+import type { Incident } from '../stack/incidents.ts';
+import { takesWrites } from '../stack/parts.ts';
+import { isWritable } from '../stack/writable.ts';
+import type { DrillReport, DrillVerdict } from '../systems/kit/drills/types.ts';
+import type { Family, Labels, Sample } from './exposition.ts';
+import { clustersOf, gauge } from './gauges.ts';
+
+/** A cause's own words have names in them, and would make series without end. */
+const faults = ['killed', 'stopped', 'failed', 'paused', 'network', 'memory'] as const;
+const causes = ['drill', 'planned', 'dependency', ...faults, 'other', 'unknown'] as const;
+const results: readonly DrillVerdict[] = ['passed', 'failed', 'inconclusive', 'not-run'];
+/** Drill files have names of their users' own. */
+const mostDrills = 40;
+
+function causeOf({ cause }: Incident): (typeof causes)[number] {
+  if (cause === null) return 'unknown';
+  if (cause.by?.startsWith('drill')) return 'drill';
+  if (cause.by?.startsWith('action')) return 'planned';
+  if (cause.system !== undefined) return 'dependency';
+  return faults.find((word) => cause.text.endsWith(` ${word}`)) ?? 'other';
+}
+
+function counter(name: string, help: string) {
+  const sums = new Map<string, readonly [Labels, number]>();
+  return {
+    add(labels: Labels, amount: number): void {
+      const key = JSON.stringify(labels);
+      sums.set(key, [labels, (sums.get(key)?.[1] ?? 0) + amount]);
+    },
+    family: (): Family => ({ name, type: 'counter', help, samples: [...sums.values()] }),
+  };
+}
+
+export type Counters = {
+  /** `at`: monotonic ms. */
+  see(view: Pick<View, 'report' | 'incidents'>, at: number): void;
+  drilled(report: DrillReport): void;
+  families(): readonly Family[];
+};
+
+/** What has happened since the start. Every series is there with 0 before: else `increase` would miss its first step. */
+export function createCounters(): Counters {
+  const unwritable = counter('unwritable_seconds', 'For how long it took no writes.');
+  const ended = counter('incidents', 'Incidents that are over.');
+  const drills = counter('drills', 'Drills that have ended.');
+  const drillOutage = counter('drill_outage_seconds', 'The outages that drills have measured.');
+  for (const result of results) drills.add({ result }, 0);
+  const parts = new Set<Part>();
+  const lastRuns = new Map<string, DrillReport>();
+  let before: { readonly at: number; readonly out: readonly Labels[] } = { at: 0, out: [] };
+  let known: readonly Incident[] = [];
+
+  function meet(system: Part): void {
+    if (parts.has(system)) return;
+    parts.add(system);
+    for (const cause of causes) ended.add({ system, cause }, 0);
+    if (takesWrites(system)) drillOutage.add({ system }, 0);
+  }
+  meet('engine');
+  meet('containers');
+
+  return {
+    see({ report, incidents }, at) {
+      for (const labels of before.out) unwritable.add(labels, Math.round(at - before.at) / 1_000);
+      const out: Labels[] = [];
+      for (const { labels, report: own } of clustersOf(report)) {
+        meet(labels.system);
+        if (takesWrites(labels.system)) unwritable.add(labels, 0);
+        if (isWritable(labels.system, own) === false) out.push(labels);
+      }
+      before = { at, out };
+      if (incidents === known) return;
+      // At its end, since its cause may be told late.
+      const counted = new Set(known.flatMap(({ id, to }) => (to === null ? [] : id)));
+      for (const one of incidents) {
+        if (one.to !== null && !counted.has(one.id)) ended.add({ system: one.system, cause: causeOf(one) }, 1);
+      }
+      known = incidents;
+    },
+    drilled(report) {
+      drills.add({ result: report.verdict }, 1);
+      for (const { system, outageMs } of report.systems) drillOutage.add({ system }, (outageMs ?? 0) / 1_000);
+      lastRuns.delete(report.drill);
+      lastRuns.set(report.drill, report);
+      for (const drill of [...lastRuns.keys()].slice(0, -mostDrills)) lastRuns.delete(drill);
+    },
+    families() {
+      const runs = [...lastRuns.values()];
+      const open = [...parts].map(
+        (system): Sample => [{ system }, known.some((one) => one.system === system && one.to === null)],
+      );
+      const began = runs.map(
+        ({ drill, verdict, injectedAt, startedAt }): Sample => [
+          { drill, result: verdict },
+          Date.parse(injectedAt ?? startedAt) / 1_000,
+        ],
+      );
+      const outages = runs.flatMap(({ drill, systems }) =>
+        systems.map(({ system, outageMs }): Sample => [{ drill, system }, outageMs === null ? null : outageMs / 1_000]),
+      );
+      return [
+        ...[unwritable, ended, drills, drillOutage].map(({ family }) => family()),
+        gauge('incident_open', 'Whether an incident goes on.', open),
+        gauge('drill_last_timestamp_seconds', 'When the last run of a drill broke something.', began),
+        gauge('drill_last_outage_seconds', 'The outage in the last run of a drill.', outages),
+      ];
+    },
+  };
+}

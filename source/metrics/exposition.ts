@@ -1,0 +1,40 @@
+import { clean } from '../text/text.ts';
+
+export type Labels = Readonly<Record<string, string>>;
+/** null: it is not known, and left out. */
+export type Sample = readonly [Labels, number | boolean | null];
+/** `name`: without `paws_top_` before it, and without a counter's `_total`. */
+export type Family = {
+  readonly name: string;
+  readonly type: 'gauge' | 'counter';
+  readonly help: string;
+  readonly samples: readonly Sample[];
+};
+
+export const contentTypes = {
+  openMetrics: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
+  prometheus: 'text/plain; version=0.0.4; charset=utf-8',
+} as const;
+
+const quoted = (value: string): string => `"${clean(value, 128).toWellFormed().replace(/["\\]/g, '\\$&')}"`;
+
+/** The two formats differ in what a counter's family is called, and in the last line. */
+export function exposition(families: readonly Family[], format: keyof typeof contentTypes): string {
+  const lines = families.flatMap(({ name, type, help, samples }) => {
+    const series = `paws_top_${name}${type === 'counter' ? '_total' : ''}`;
+    const family = format === 'openMetrics' ? `paws_top_${name}` : series;
+    // Names that differ only in what is cleaned away must not make a series twice.
+    const values = new Map<string, number>();
+    for (const [labels, value] of samples) {
+      const pairs = Object.entries(labels).flatMap(([label, text]) => (text === '' ? [] : `${label}=${quoted(text)}`));
+      if (value !== null) values.set(pairs.length === 0 ? '' : `{${pairs.join(',')}}`, Number(value));
+    }
+    if (values.size === 0) return [];
+    return [
+      `# HELP ${family} ${help}`,
+      `# TYPE ${family} ${type}`,
+      ...[...values].map(([labels, value]) => `${series}${labels} ${value}`),
+    ];
+  });
+  return [...lines, ...(format === 'openMetrics' ? ['# EOF'] : []), ''].join('\n');
+}

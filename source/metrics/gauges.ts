@@ -1,0 +1,77 @@
+import { ranks } from '../base/levels.ts';
+import type { System as Name } from '../base/topology.ts';
+import type { View } from '../monitor/types.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import type { Report, RowReading } from '../stack/report.ts';
+import { isWritable } from '../stack/writable.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type { Shape, System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+import type { Family, Sample } from './exposition.ts';
+
+type Cluster = {
+  readonly labels: { readonly system: Name; readonly cluster: string };
+  readonly kind: System;
+  readonly report: Shape['report'];
+};
+
+export const clustersOf = (whole: Report): readonly Cluster[] =>
+  systemNames.flatMap((system) =>
+    clustersIn(whole, system).map(({ name, report }) => ({
+      labels: { system, cluster: name },
+      kind: systems[system],
+      report,
+    })),
+  );
+
+export const gauge = (name: string, help: string, samples: readonly Sample[]): Family => ({
+  name,
+  type: 'gauge',
+  help,
+  samples,
+});
+
+const scale = Object.entries(ranks)
+  .map(([level, rank]) => `${rank} ${level}`)
+  .join(', ');
+
+/** How the stack is now. */
+export function gaugesOf({ report: whole, snapshot }: Pick<View, 'report' | 'snapshot'>): readonly Family[] {
+  const clusters = clustersOf(whole);
+  const perCluster = (read: (cluster: Cluster) => Sample[1]) => clusters.map((one): Sample => [one.labels, read(one)]);
+  const perMember = (read: (row: RowReading, cluster: Cluster) => Sample[1]) =>
+    clusters.flatMap((one) =>
+      one.report.members.map((row): Sample => [{ ...one.labels, member: row.name }, read(row, one)]),
+    );
+  const figure = (name: string) =>
+    perMember((row, { kind }) => kind.figures.find(({ field }) => field === name)?.read(row) ?? null);
+  const tolerance = perCluster(({ kind, report }) =>
+    report.verdict === 'unknown' ? null : (kind.canLose?.(report) ?? null),
+  );
+  const writable = perCluster(({ labels, report }) => isWritable(labels.system, report));
+  const members = perCluster(({ report }) => report.members.length);
+  const up = perMember(({ reading }) => reading === 'ok');
+  const leads = perMember(({ name }, { kind, report }) =>
+    kind.leader === undefined ? null : kind.leader(report) === name,
+  );
+  const verdicts = perCluster(({ report }) => ranks[report.verdict]);
+  const stranded = perCluster(({ kind, labels, report }) => {
+    const own = (snapshot.stranded ?? []).filter(
+      ({ system, leader }) => system === labels.system && leader === kind.leader?.(report),
+    );
+    return kind.sessions === undefined ? null : new Set(own.map(({ client }) => client)).size;
+  });
+  return [
+    gauge('stack_info', 'The stack that is watched.', [[{ stack: whole.stack, profile: whole.profile ?? '' }, 1]]),
+    gauge('stack_verdict', `The verdict on the whole stack: ${scale}.`, [[{}, ranks[whole.verdict.level]]]),
+    gauge('verdict', `The verdict on a cluster: ${scale}.`, verdicts),
+    gauge('tolerance_members', 'How many members, any, it may lose at once.', tolerance),
+    gauge('writable', 'Whether it takes writes.', writable),
+    gauge('members', 'How many members it should have.', members),
+    gauge('stranded_clients', 'Clients that hold on to a former leader.', stranded),
+    gauge('member_up', 'Whether the member answers.', up),
+    gauge('member_leader', 'Whether the member leads.', leads),
+    gauge('member_lag_bytes', 'How far a replica is behind its leader.', figure('lagBytes')),
+    gauge('member_lag_entries', 'How many Raft entries it is behind the furthest member.', figure('lag')),
+  ];
+}

@@ -1,0 +1,36 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { StackError } from '../base/errors.ts';
+import { contentTypes, exposition, type Family } from './exposition.ts';
+
+/**
+ * Answers `GET /metrics` with what is known already: a scrape asks no member. `read`: null: nothing is known yet.
+ * @throws StackError `usage` where `listen` is no address, `precondition` where it can't be had
+ */
+export async function serveMetrics(
+  listen: string,
+  read: () => readonly Family[] | null,
+): Promise<{ readonly url: string; close(): void }> {
+  const [, host = '127.0.0.1', port] = /^(?:([\w.-]+|\[[\da-f:.]+\]):)?(\d+)$/i.exec(listen) ?? [];
+  if (!(Number(port) < 65_536))
+    throw new StackError('usage', '--listen takes HOST:PORT, as 0.0.0.0:9464, a port, or none');
+  const server = createServer(({ url = '', headers }, response) => {
+    const answer = (status: number, text: string, type = 'text/plain'): void =>
+      void response.writeHead(status, { 'content-type': type }).end(text);
+    if (url.split('?')[0] !== '/metrics') return answer(404, 'paws-top has its metrics at /metrics\n');
+    const families = read();
+    if (families === null) return answer(503, 'the members have not been asked yet\n');
+    const format = headers.accept?.includes('application/openmetrics-text') ? 'openMetrics' : 'prometheus';
+    answer(200, exposition(families, format), contentTypes[format]);
+  });
+  await once(server.listen(Number(port), host.replace(/[[\]]/g, '')), 'listening').catch((cause: unknown) => {
+    throw new StackError('precondition', `can't listen on ${listen}; --listen takes another address, or none`, {
+      cause,
+    });
+  });
+  return {
+    url: `http://${host}:${(server.address() as AddressInfo).port}/metrics`,
+    close: () => server.close().closeAllConnections(),
+  };
+}

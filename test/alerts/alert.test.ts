@@ -1,0 +1,92 @@
+import { expect, test } from 'vitest';
+import { engineLost, leaderless, noLeader, silent, stopped } from '../helpers/snapshots.ts';
+import { messagesOf, type Scene } from './story.ts';
+
+const gist = (...scenes: readonly Scene[]): string[] =>
+  messagesOf(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
+const noQuorum = [stopped('etcd1'), stopped('etcd3'), leaderless('etcd2')];
+
+test('a killed leader is told twice: with its cause, and with how long it took', () => {
+  const messages = messagesOf([22, stopped('patroni2'), noLeader], [20]);
+  expect(messages.map(({ title, text }) => `${title}\n${text}`)).toMatchInlineSnapshot(`
+    [
+      "paws: down – patroni2 killed
+    no leader: nobody holds the leader key, so nothing can be written
+    patroni2 (replica) is stopped (exit 137)
+    patroni: 5 s without a writable primary so far
+    Began 2026-01-15 21:04:12 UTC; concerns patroni2, patroni1 and patroni3.",
+      "paws: patroni ok again after 22 s – patroni2 killed
+    patroni: 22 s without a writable primary
+    Began 2026-01-15 21:04:12 UTC; concerns patroni2, patroni1 and patroni3.",
+    ]
+  `);
+  expect(new Set(messages.map(({ incident }) => incident)).size).toBe(1);
+});
+
+test('what comes and goes is told once', () => {
+  const flap: Scene[] = [[2, stopped('redis3')], [8]];
+  expect(messagesOf(...flap, ...flap, ...flap, [20])).toMatchObject([
+    { event: 'opened', level: 'degraded', cause: 'redis3 killed' },
+    { event: 'closed', times: 3, durationMs: 22_000, outages: [] },
+  ]);
+});
+
+test('one late answer is no news, several are', () => {
+  const late: Scene[] = [[2, silent('redis3')], [5]];
+  expect(gist(...late, [30])).toEqual([]);
+  expect(messagesOf(...late, [6, stopped('redis2')])).toMatchObject([{ durationMs: 5_000, members: ['redis2'] }]);
+  expect(gist(...late, ...late, ...late, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
+});
+
+test('what is dragged along belongs to what drags it', () => {
+  expect(gist([10, ...noQuorum], [20, ...noQuorum, noLeader], [5, noLeader], [20])).toEqual([
+    'opened down etcd,patroni',
+    'closed ok etcd,patroni',
+  ]);
+});
+
+test('trouble that lasts hides no other', () => {
+  const old = stopped('etcd1');
+  expect(gist([60, old], [20, old, stopped('patroni2'), noLeader], [20, old])).toEqual([
+    'opened degraded etcd',
+    'opened down patroni',
+    'closed ok patroni',
+  ]);
+});
+
+test('that it gets worse is told soon, that it gets better when it stays so', () => {
+  const old = stopped('patroni3');
+  const scenes: Scene[] = [
+    [60, old],
+    [6, old, stopped('patroni2'), noLeader],
+    [100, old],
+  ];
+  expect(gist(...scenes)).toEqual(['opened degraded patroni', 'updated down patroni']);
+  expect(gist(...scenes, [30, old]).slice(2)).toEqual(['updated degraded patroni']);
+});
+
+test('a restart in the middle loses neither cause nor beginning', () => {
+  const dead = [stopped('patroni2'), noLeader];
+  expect(messagesOf([8, ...dead], { away: 4 }, [10, ...dead], [20])).toMatchObject([
+    { event: 'opened' },
+    { event: 'closed', cause: 'patroni2 killed', durationMs: 22_000, outages: [{ ms: 22_000 }], unwatchedMs: 5_000 },
+  ]);
+});
+
+test('what has ended unseen is closed, and says that it was not measured', () => {
+  const [, closed] = messagesOf([8, stopped('redis3')], { away: 599 }, [20]);
+  expect(closed?.text).toContain('Nobody watched for 10 min 0 s');
+});
+
+test('what was wrong before the start is told by its reason', () => {
+  expect(messagesOf({ away: 0 }, [6, stopped('redis3')])).toMatchObject([
+    { cause: null, title: expect.stringMatching(/degraded – redis3.* is stopped/) },
+  ]);
+});
+
+test('nothing is over because the engine is away', () => {
+  expect(gist([10, stopped('redis3')], [60, engineLost(60_000)])).toEqual([
+    'opened degraded redis',
+    'opened unknown engine',
+  ]);
+});

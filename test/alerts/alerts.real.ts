@@ -1,0 +1,31 @@
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { openTerminal } from '../helpers/pty.ts';
+import { broken, ensureStack, eventually, okReport, ours } from '../helpers/stack.ts';
+import { watched } from './watched.ts';
+
+beforeAll(ensureStack);
+
+test('of two that watch one notifies; when it is killed the screen goes on, and rings as ever', async () => {
+  const replica = (await okReport()).redis?.members.find(({ role }) => role === 'slave')?.name ?? '';
+  const { receiver, env, start } = await watched();
+  // A busy machine may have more to tell.
+  const told = () =>
+    receiver.messages().filter(({ systems, members }) => systems.includes('redis') && members.includes(replica));
+  const metrics = await start();
+  const screen = openTerminal({ args: [...ours, '--notify', 'osc777', '--notify', 'webhook'], env });
+  onTestFinished(screen.close);
+  await screen.waitFor((text) => /watching/.test(text) && /notifies it already/.test(text), 30_000);
+
+  const undo = await broken('kill', replica);
+  await eventually(() => (told().length > 0 && metrics.said().includes('webhook: sent')) || null, 30_000);
+  expect(await metrics.value(`member_up{system="redis",member="${replica}"}`)).toBe(0);
+  await eventually(() => screen.sent().includes('\x1b]777;notify;') || null, 10_000);
+  await metrics.end('SIGKILL');
+  await undo();
+  await eventually(() => told().find(({ event }) => event === 'closed') ?? null, 60_000);
+
+  expect(told().filter(({ event }) => event !== 'updated')).toMatchObject([{ event: 'opened' }, { event: 'closed' }]);
+  expect(metrics.said() + screen.sent()).not.toContain('s3cret');
+  screen.press('q');
+  expect(await screen.exit).toMatchObject({ code: 0 });
+});

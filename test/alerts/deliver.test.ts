@@ -1,0 +1,176 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { deliver } from '../../source/alerts/deliver.ts';
+import type { Message } from '../../source/alerts/message.ts';
+import { openOutbox } from '../../source/alerts/outbox.ts';
+import { type Receiver, receiverOf } from '../../source/alerts/receivers.ts';
+import { parseProjectFile } from '../../source/engine/project-file.ts';
+import { stopped } from '../helpers/snapshots.ts';
+import { openReceiver } from './receiver.ts';
+import { asText, messagesOf, named } from './story.ts';
+
+const messages = messagesOf({ away: 0 }, [6, stopped('redis3'), named('redis3')], [20]);
+const [opened, closed] = messages as [Message, Message];
+const attempt = { env: process.env, deadlineMs: 10_000, onHanded() {} };
+const webhook = ({ url }: { readonly url: string }): Receiver => ({ kind: 'webhook', url, headers: {} });
+
+function newPath(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-outbox-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, maxRetries: 5 }));
+  return join(folder, 'outbox.json');
+}
+
+async function outboxFor(receiver: Receiver, { path = newPath(), deadlineMs = attempt.deadlineMs } = {}) {
+  const said: string[] = [];
+  const outbox = await openOutbox({
+    path,
+    send: (message, onHanded) => deliver(receiver, message, { ...attempt, deadlineMs, onHanded }),
+    say: (text) => said.push(text),
+  });
+  onTestFinished(outbox.close);
+  return { ...outbox, path, said, queued: (): Message[] => JSON.parse(readFileSync(path, 'utf8')).queue };
+}
+
+test('names and reasons arrive as text at every service', async () => {
+  const { url, requests } = await openReceiver();
+  for (const kind of ['webhook', 'slack', 'teams', 'ntfy'] as const) {
+    expect(await deliver({ kind, url, headers: { 'X-Secret': 'key' } }, opened, attempt)).toBeNull();
+  }
+  const [json, slack, teams] = requests.slice(0, 3).map(({ body }) => JSON.parse(body));
+  expect(json).toMatchObject({ stack: asText, members: [asText], reasons: [expect.stringContaining(asText)] });
+  expect(requests[0]?.headers).toMatchObject({ 'x-secret': 'key', 'idempotency-key': opened.id });
+  expect(slack).toMatchObject({ mrkdwn: false, text: expect.stringContaining('&lt;!channel&gt; &lt;b&gt;&amp;amp;') });
+  expect(slack.text).not.toMatch(/[<>\x00\x1b]/);
+  expect(teams.attachments[0].content.body[0].inlines).toMatchObject([{ type: 'TextRun', text: opened.title }]);
+  expect(requests[3]).toMatchObject({ body: opened.text, headers: { 'x-sequence-id': closed.incident } });
+  expect(Buffer.from(String(requests[3]?.headers['x-title']).slice(10, -2), 'base64').toString()).toBe(opened.title);
+});
+
+test('a command gets it as input and in variables; one that fails is run again, one that hangs is not', async () => {
+  const path = newPath();
+  const run = (command: string, deadlineMs = 10_000) =>
+    deliver({ kind: 'command', command }, opened, { ...attempt, deadlineMs });
+  expect(await run(`{ cat; printf %s "$PAWS_TITLE"; } > ${path}`)).toBeNull();
+  expect(readFileSync(path, 'utf8')).toBe(`${JSON.stringify(opened)}\n${opened.title}`);
+  expect(await run('exit 3')).toEqual({ why: 'exit 3', again: true });
+  expect(await run('sleep 60', 100)).toMatchObject({ again: false });
+});
+
+test('after a 500 it is tried again, later each time, and the order stays', async () => {
+  const receiver = await openReceiver((response, count) => response.writeHead(count < 3 ? 500 : 204).end());
+  const { keep, said } = await outboxFor(webhook(receiver));
+  keep([], messages);
+  await expect
+    .poll(() => said)
+    .toEqual(['HTTP 500; its messages wait', `sent: ${opened.title}`, `sent: ${closed.title}`]);
+  expect(receiver.messages()).toEqual([opened, opened, opened, closed]);
+  const [, second = 0, third = 0] = receiver.requests.map(({ at }) => at);
+  expect(third - second).toBeGreaterThan(1_900);
+});
+
+test.each([307, 400])('HTTP %i is not followed, and holds up no other message', async (status) => {
+  const elsewhere = await openReceiver();
+  const receiver = await openReceiver((response) => response.writeHead(status, { location: elsewhere.url }).end());
+  const { keep, said } = await outboxFor(webhook(receiver));
+  keep([], messages);
+  await expect.poll(() => said.length).toBe(2);
+  expect([receiver.messages(), elsewhere.requests]).toEqual([messages, []]);
+});
+
+test('of an answer of 1 GB no more is taken than sockets hold', async () => {
+  let megabytes = 0;
+  const ended = Promise.withResolvers<unknown>();
+  function* gigabyte() {
+    for (; megabytes < 1_024; megabytes += 1) yield Buffer.alloc(2 ** 20);
+  }
+  const receiver = await openReceiver((response) => pipeline(gigabyte, response).then(ended.resolve, ended.resolve));
+  expect(await deliver(webhook(receiver), opened, attempt)).toBeNull();
+  await ended.promise;
+  expect(megabytes).toBeLessThan(32);
+});
+
+test('a receiver that never answers gets each message once', async () => {
+  const receiver = await openReceiver(() => {});
+  const { keep, said } = await outboxFor(webhook(receiver), { deadlineMs: 1_500 });
+  keep([], messages);
+  await expect.poll(() => said.filter((text) => text.includes('not sent again')).length).toBe(2);
+  expect(receiver.messages()).toEqual(messages);
+});
+
+test('what a slow receiver is working on is not left for the next process, unless it is refused', async () => {
+  const refuse = Promise.withResolvers<void>();
+  const receiver = await openReceiver((response) => refuse.promise.then(() => response.writeHead(503).end()));
+  const { keep, queued } = await outboxFor(webhook(receiver));
+  keep([], messages);
+  await expect.poll(queued).toEqual([closed]);
+  refuse.resolve();
+  await expect.poll(queued).toEqual(messages);
+});
+
+test('the queue is bounded, has no secret, and is sent by the next process', async () => {
+  const receiver = await openReceiver();
+  receiver.down();
+  const first = await outboxFor(webhook(receiver));
+  first.keep(
+    [],
+    Array.from({ length: 203 }, (_, index) => ({ ...opened, id: String(index) })),
+  );
+  await expect.poll(() => first.said.at(-1)).toBe('ECONNREFUSED; its messages wait');
+  await first.close();
+  expect(first.queued()).toHaveLength(200);
+  expect(readFileSync(first.path, 'utf8')).not.toContain('s3cret');
+  await receiver.up();
+  await outboxFor(webhook(receiver), first);
+  await expect.poll(() => receiver.messages().slice(0, 2)).toMatchObject([{ id: '3' }, { id: '4' }]);
+});
+
+test.each(['{"version":1,"al', 'null', '{"version":2,"alerts":[],"queue":[]}'])(
+  'a queue %s is put aside',
+  async (text) => {
+    const path = newPath();
+    writeFileSync(path, text);
+    const { said } = await outboxFor(webhook(await openReceiver()), { path });
+    expect([said, existsSync(`${path}.unread`)]).toEqual([[expect.stringContaining('put aside')], true]);
+  },
+);
+
+test('where the disk takes nothing, messages are sent all the same', async () => {
+  const file = newPath();
+  writeFileSync(file, '');
+  const receiver = await openReceiver();
+  const { keep, said } = await outboxFor(webhook(receiver), { path: join(file, 'below') });
+  keep([], messages);
+  await expect.poll(receiver.messages).toEqual(messages);
+  expect(said[0]).toContain('in memory only');
+});
+
+const fromFile = (text: string, env: NodeJS.ProcessEnv = {}) =>
+  receiverOf('webhook', env, async (kind) => parseProjectFile(`notify: ${text}`, 'file', env).notify?.(kind));
+
+test('the environment counts before the file, whose variables are needed only by who is named', async () => {
+  const text = '{ slack: $UNSET, webhook: { url: "http://localhost/$KEY", header: "X-Key: $KEY" } }';
+  expect(await fromFile(text, { KEY: 'k' })).toEqual({
+    kind: 'webhook',
+    url: 'http://localhost/k',
+    headers: { 'X-Key': 'k' },
+  });
+  expect(await fromFile(text, { PAWS_WEBHOOK_URL: 'http://localhost/' })).toEqual(
+    webhook({ url: 'http://localhost/' }),
+  );
+});
+
+test.each([
+  ['s3cret', 'needs PAWS_WEBHOOK_URL'],
+  ['{ webhook: localhost/s3cret }', 'begins with http'],
+  ['{ webhook: "http://me:s3cret%@localhost" }', '%25'],
+  ['{ webhook: [s3cret] }', '{ url, header }'],
+  ['{ webhook: $s3cret }', 'not set'],
+  ['{ webhook: { url: "http://localhost", header: s3cret } }', 'Name: value'],
+])('notify: %s is refused without being quoted', async (text, why) => {
+  const error = await fromFile(text).catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ kind: 'usage', message: expect.stringContaining(why) });
+  expect(String(error)).not.toContain('s3cret');
+});

@@ -1,0 +1,35 @@
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { onTestFinished } from 'vitest';
+import type { Message } from '../../source/alerts/message.ts';
+
+type Request = {
+  readonly path: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+  readonly at: number;
+};
+
+/** A webhook on the loopback, for the length of a test. `answer` is told how many requests there have been. */
+export async function openReceiver(
+  answer: (response: ServerResponse, count: number) => unknown = (response) => response.end(),
+) {
+  const requests: Request[] = [];
+  const server = createServer(async (request, response) => {
+    const body = await text(request);
+    answer(response, requests.push({ path: request.url ?? '', headers: request.headers, body, at: Date.now() }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const down = (): void => server.close().closeAllConnections();
+  onTestFinished(down);
+  return {
+    url: `http://127.0.0.1:${port}/hook/s3cret`,
+    requests,
+    messages: (): Message[] => requests.map(({ body }) => JSON.parse(body)),
+    down,
+    up: () => once(server.listen(port, '127.0.0.1'), 'listening'),
+  };
+}

@@ -1,0 +1,52 @@
+import { type Alert, alertsAfter, resumed } from '../../source/alerts/alert.ts';
+import { type Message, messageOf } from '../../source/alerts/message.ts';
+import { createEventLog } from '../../source/monitor/event-log.ts';
+import { report as assess } from '../../source/stack/assess.ts';
+import { eventsBetween, type Known } from '../../source/stack/differences.ts';
+import { having, healthySnapshot, type Modifier, now } from '../helpers/snapshots.ts';
+
+/** For so many seconds the stack is so; `away`: nobody watches, and then another process does. */
+export type Scene = readonly [seconds: number, ...Modifier[]] | { readonly away: number };
+
+/** What a monitor would show, a view a second, after a healthy one. */
+export function* viewsOf(...scenes: readonly Scene[]) {
+  let log = createEventLog();
+  let known: Known | null = null;
+  let at = now;
+  for (const scene of [[1] as Scene, ...scenes]) {
+    if ('away' in scene) {
+      [log, known, at] = [createEventLog(), null, at + 1_000 * scene.away];
+      continue;
+    }
+    const [seconds, ...modifiers] = scene;
+    const snapshot = having(healthySnapshot(), ...modifiers);
+    const report = assess(snapshot);
+    for (const end = at + 1_000 * seconds; at < end; at += 1_000) {
+      const between = eventsBetween(known, report, at);
+      log.add(between.events, at);
+      yield { snapshot, report, incidents: log.incidents, at, isFirst: known === null };
+      known = between.known;
+    }
+  }
+}
+
+export function messagesOf(...scenes: readonly Scene[]): readonly Message[] {
+  let alerts: readonly Alert[] = [];
+  return [...viewsOf(...scenes)].flatMap((view) => {
+    const kept: readonly Alert[] = JSON.parse(JSON.stringify(alerts));
+    const next = alertsAfter(view.isFirst ? kept.map((alert) => resumed(alert, view.at)) : kept, view, view.at);
+    alerts = next.alerts;
+    return next.news.map((news) => messageOf(news, view.report.stack));
+  });
+}
+
+export const nasty = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1)\x1b[31m\x00\u202e\nz';
+export const asText = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1) z';
+
+/** Gives the stack and a member that name. */
+export const named =
+  (member: string): Modifier =>
+  (snapshot) => ({
+    ...JSON.parse(JSON.stringify(snapshot).replaceAll(`"${member}"`, JSON.stringify(nasty))),
+    stack: nasty,
+  });

@@ -1,0 +1,21 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { eventually } from '../helpers/stack.ts';
+import { runMetrics } from '../metrics/running.ts';
+import { openReceiver } from './receiver.ts';
+
+/** A receiver, and what starts a paws-top that notifies it. */
+export async function watched() {
+  const receiver = await openReceiver();
+  const state = mkdtempSync(join(tmpdir(), 'paws-top-alerts-'));
+  onTestFinished(() => rmSync(state, { recursive: true }));
+  const env = { XDG_STATE_HOME: state, PAWS_WEBHOOK_URL: receiver.url, PAWS_WEBHOOK_HEADER: 'X-Key: s3cret' };
+  return {
+    receiver,
+    env,
+    start: () => runMetrics(['--notify', 'webhook'], env),
+    told: (event: string) => eventually(() => receiver.messages().find((one) => one.event === event) ?? null, 100_000),
+  };
+}

@@ -1,0 +1,21 @@
+import { afterAll, beforeAll, expect } from 'vitest';
+import { runCli } from './cli.ts';
+import { ours } from './stack.ts';
+import { stackEnvironment } from './stack-environment.ts';
+
+/** The shipped stack once more, for a file that has set PAWS_PROJECT before its imports. */
+export function ownStack(subnet: string, port: number, up: readonly string[]): void {
+  const further = ['HAPROXY', 'HAPROXY_REPLICAS', 'HAPROXY_STATS', 'PGBOUNCER', 'PROMETHEUS'];
+  Object.assign(
+    process.env,
+    stackEnvironment(subnet, port),
+    Object.fromEntries(further.map((name, index) => [`PAWS_${name}_PORT`, `${port + 1 + index}`])),
+    { PAWS_BACKEND_RATE: '2', PAWS_GRAFANA_IMAGE: 'none' },
+  );
+  const run = async (...args: readonly string[]): Promise<void> => {
+    const { code, stderr } = await runCli([...args, ...ours], { timeoutMs: 590_000 });
+    expect(code, stderr).toBe(0);
+  };
+  beforeAll(() => run('up', '--install', ...up));
+  afterAll(() => run('down', '--volumes'));
+}

@@ -1,0 +1,14 @@
+import { createCounters } from '../../source/metrics/counters.ts';
+import type { Family } from '../../source/metrics/exposition.ts';
+import { gaugesOf } from '../../source/metrics/gauges.ts';
+import { nasty, type Scene, viewsOf } from '../alerts/story.ts';
+import { patroniLeaderKill } from '../helpers/drill-reports.ts';
+
+/** All metrics after that, and after 500 drills, each with a name of its own. */
+export function familiesAfter(...scenes: readonly Scene[]): readonly Family[] {
+  const counters = createCounters();
+  const views = [...viewsOf(...scenes)];
+  for (const view of views) counters.see(view, view.at);
+  for (let index = 0; index < 500; index += 1) counters.drilled({ ...patroniLeaderKill, drill: `${nasty}${index}` });
+  return [...views.slice(-1).flatMap(gaugesOf), ...counters.families()];
+}

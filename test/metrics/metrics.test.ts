@@ -1,0 +1,72 @@
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { exposition, type Family } from '../../source/metrics/exposition.ts';
+import { serveMetrics } from '../../source/metrics/server.ts';
+import { asText, named, type Scene } from '../alerts/story.ts';
+import { engineLost, healthySnapshot, noLeader, stopped } from '../helpers/snapshots.ts';
+import { familiesAfter } from './families.ts';
+
+const seriesAfter = (...scenes: readonly Scene[]): string[] =>
+  exposition(familiesAfter(...scenes), 'prometheus').match(/(?<=^paws_top_).*/gm) ?? [];
+const killed: Scene = [22, stopped('patroni2'), noLeader];
+
+test('a killed leader, while it lasts and afterwards', () => {
+  expect(seriesAfter(killed)).toEqual(
+    expect.arrayContaining([
+      'verdict{system="patroni"} 3',
+      'writable{system="patroni"} 0',
+      'writable{system="redis"} 1',
+      'tolerance_members{system="etcd"} 1',
+      'member_up{system="patroni",member="patroni2"} 0',
+      'incident_open{system="patroni"} 1',
+      'incidents_total{system="patroni",cause="killed"} 0',
+    ]),
+  );
+  expect(seriesAfter(killed, [5], killed, [5])).toEqual(
+    expect.arrayContaining([
+      'stack_verdict 0',
+      'unwritable_seconds_total{system="patroni"} 44',
+      'incidents_total{system="patroni",cause="killed"} 2',
+      'drills_total{result="passed"} 500',
+    ]),
+  );
+});
+
+test('a stranded client counts at its system', () => {
+  const stranded = [{ client: 'shop', system: 'patroni', connections: 3, member: 'patroni1', leader: 'patroni2' }];
+  expect(seriesAfter([1, (snapshot) => ({ ...snapshot, stranded })])).toContain('stranded_clients{system="patroni"} 1');
+});
+
+test('what is not known is left out, and not 0', () => {
+  expect(seriesAfter([1, engineLost(60_000)]).filter((line) => /^(writable|tolerance)/.test(line))).toEqual([]);
+});
+
+test('names stay text in labels', () => {
+  expect(seriesAfter([1, named('redis3')])).toContain(`member_up{system="redis",member=${JSON.stringify(asText)}} 1`);
+});
+
+test('100 members and 500 drills make fewer than 2,000 series', () => {
+  const series = seriesAfter([1, () => healthySnapshot({}, { etcd: 7, patroni: 45, redis: 45, sentinel: 3 })]);
+  expect(series.filter((line) => line.startsWith('member_up'))).toHaveLength(100);
+  expect(series.length).toBeLessThan(2_000);
+});
+
+test('the page has every metric', () => {
+  const page = readFileSync(new URL('../../source/metrics/README.md', import.meta.url), 'utf8');
+  expect(familiesAfter().filter(({ name }) => !page.includes(`\`${name}`))).toEqual([]);
+});
+
+test('it answers in the format that is asked for, and says what is wrong with an address', async () => {
+  let families: readonly Family[] | null = null;
+  const { url, close } = await serveMetrics('0', () => families);
+  onTestFinished(close);
+  expect([(await fetch(url)).status, (await fetch(`${url}x`)).status]).toEqual([503, 404]);
+  families = familiesAfter();
+  const text = async (accept: string) => (await fetch(url, { headers: { accept } })).text();
+  expect(await text('*/*')).toContain('# TYPE paws_top_drills_total counter');
+  expect(await text('application/openmetrics-text')).toMatch(/# TYPE paws_top_drills counter.*# EOF\n$/s);
+  await expect(serveMetrics(new URL(url).host, () => null)).rejects.toMatchObject({ kind: 'precondition' });
+  for (const wrong of ['', 'localhost', '70000', url]) {
+    await expect(serveMetrics(wrong, () => null)).rejects.toMatchObject({ kind: 'usage' });
+  }
+});

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import type { Graphs } from '../../source/base/topology.ts';
+import { systemNames } from '../../source/systems/by-system.ts';
+import { paintLine, paintPicked, span } from '../../source/text/spans.ts';
+import { themeFor } from '../../source/text/theme.ts';
+import { incidentLinked } from '../../source/ui/frame/links.ts';
+import { healthySnapshot, now } from '../helpers/snapshots.ts';
+import { dashboards } from './dashboards.ts';
+
+const spans = [span('patroni1 killed')];
+const incident = { system: 'patroni', from: now, to: now + 30_000 } as const;
+const seen = (graphs?: Graphs) => ({
+  snapshot: healthySnapshot(graphs === undefined ? {} : { graphs }),
+  incidents: [],
+});
+const grafana = seen({ by: 'grafana', port: 3000 });
+
+test('an incident leads to its dashboard with a minute on either side, also cut short or selected', () => {
+  const link = `http://127.0.0.1:3000/d/paws-patroni?from=${now - 60_000}&to=${now + 90_000}`;
+  for (const paint of [paintLine, paintPicked]) {
+    expect(paint(incidentLinked(spans, grafana, incident), 8, themeFor({}))).toContain(
+      `\x1b]8;;${link}\x07patroni…\x1b]8;;\x07`,
+    );
+  }
+});
+
+test('every part has its dashboard', () => {
+  const uids = [...systemNames, 'engine' as const, 'containers' as const].map(
+    (system) => /paws-\w+/.exec(incidentLinked(spans, grafana, { ...incident, system })[0]?.link ?? '')?.[0],
+  );
+  expect(new Set(uids)).toEqual(new Set(Object.values(dashboards).map(({ uid }) => uid)));
+});
+
+test('there is none without observe, or on the Linux console, which would print it', () => {
+  expect(incidentLinked(spans, seen(), incident)).toBe(spans);
+  expect(paintLine(incidentLinked(spans, grafana, incident), 15, themeFor({ TERM: 'linux' }))).toBe('patroni1 killed');
+});

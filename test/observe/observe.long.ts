@@ -1,0 +1,71 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { ownerOf } from '../../source/drills/journal/owner.ts';
+import { exposition } from '../../source/metrics/exposition.ts';
+import { named } from '../alerts/story.ts';
+import { runCli } from '../helpers/cli.ts';
+import { openTerminal } from '../helpers/pty.ts';
+import { broken, docker, eventually, okReport, ours, project } from '../helpers/stack.ts';
+import { familiesAfter } from '../metrics/families.ts';
+import { queries, withoutData } from './prometheus.ts';
+
+process.env.PAWS_PROMETHEUS_PORT ??= '22290';
+let said = '';
+
+beforeAll(async () => {
+  // No registry listens there.
+  const env = { PAWS_GRAFANA_IMAGE: `127.0.0.1:${process.env.PAWS_PROMETHEUS_PORT}/grafana` };
+  const { code, stderr } = await runCli(['up', 'full', '--observe', '--install', ...ours], { env, timeoutMs: 590_000 });
+  expect(code, stderr).toBe(0);
+  said = stderr;
+});
+afterAll(() => runCli(['down', ...ours]));
+
+test('the stack stays what it is; memory is told, and that there is no Grafana', async () => {
+  const { profile, containers } = await okReport();
+  expect([profile, containers.length]).toEqual(['full', 13]);
+  expect(said).toMatch(/cannot be pulled.*without Grafana.*observe is up: 4 containers with \d\d+ MB/s);
+});
+
+test('promtool finds nothing in configuration, rules and metrics', async () => {
+  const watcher = `http://${process.env.PAWS_SUBNET_PREFIX ?? '172.28'}.0.1:9465/metrics`;
+  const served = await eventually(() => fetch(watcher).then((answer) => (answer.ok ? answer.text() : null)), 30_000);
+  for (const [words, input] of [
+    ['check config prometheus.yml', ''],
+    ['check rules --lint-fatal rules.yml', ''],
+    ['test rules /dev/stdin', readFileSync(new URL('rules.test.yml', import.meta.url), 'utf8')],
+    ['check metrics', served],
+    ['check metrics', exposition(familiesAfter([1, named('redis3')]), 'prometheus')],
+  ]) {
+    const argv = ['exec', '-i', `${project}-observe-prometheus-1`, 'sh', '-c', `cat | promtool ${words}`];
+    const { status, stdout, stderr } = spawnSync('docker', argv, { input, encoding: 'utf8' });
+    expect(status, `${words}: ${stdout}${stderr}`).toBe(0);
+  }
+});
+
+test('every query has data, but for proxies and drills, which observe.apart.ts has', async () => {
+  const own = queries.filter((expr) => !/haproxy|pgbouncer|drill_last/.test(expr));
+  await expect.poll(() => withoutData(own), { timeout: 90_000, interval: 2_000 }).toEqual([]);
+});
+
+test('a reason on the screen is a link to its graph', async () => {
+  const screen = openTerminal({ args: ours });
+  onTestFinished(screen.close);
+  await screen.waitFor(/watching/, 30_000);
+  await broken('kill', 'sentinel3');
+  const link = await eventually(
+    () => /\x1b\]8;;(http[^\x07]+)\x07 ?sentinel3/.exec(screen.sent())?.[1] ?? null,
+    30_000,
+  );
+  expect((await fetch(link)).status).toBe(200);
+  expect(await withoutData([new URL(link).searchParams.get('g0.expr') ?? ''])).toEqual([]);
+});
+
+test('down ends all of it, the process too', async () => {
+  const pid = Number(/as process (\d+)/.exec(said)?.[1]);
+  expect(await ownerOf(pid)).not.toBeNull();
+  expect(await runCli(['down', ...ours], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
+  expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
+  expect(await ownerOf(pid)).toBeNull();
+});
