@@ -1,4 +1,5 @@
 /** The screen on the engine's own machine, over ssh, and 200 ms away, all at the same time. `npm run bench:ssh -- --minutes 10` */
+import { Console } from 'node:console';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import Docker from 'dockerode';
@@ -9,6 +10,7 @@ import { now } from '../helpers/pty.ts';
 import { cpuMeter, family } from './processes.ts';
 
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '1' } } });
+const out = new Console(process.stdout);
 const site = await createSite('10.211.4', ['far']);
 const {
   desk,
@@ -46,7 +48,7 @@ const meters = screens.map((screen) => ({
 }));
 const watchedMs = Number(values.minutes) * 60_000;
 await sleep(watchedMs);
-console.table(
+out.table(
   meters.map(({ way, firstDataMs, okMs, cpu, words, before, terminal }) => ({
     way,
     'start to first data, ms': firstDataMs,
@@ -57,7 +59,7 @@ console.table(
   })),
 );
 for (const { way, words, terminal } of screens) {
-  if (words.size > 0) console.log(way, words, terminal.screen());
+  if (words.size > 0) out.log(way, words, terminal.screen());
   terminal.press('q');
 }
 
@@ -73,7 +75,7 @@ terminal.onDrawn((at) => {
 });
 await terminal.waitFor(new RegExp(`0${flood.lines - 1} at=`), 120_000);
 ages.sort((a, b) => a - b);
-console.log(
+out.log(
   `10,000 lines/s over ssh: newest line ${ages[ages.length >> 1]} ms old (p99 ${ages[Math.floor(ages.length * 0.99)]})`,
 );
 await site.end();

@@ -99,8 +99,8 @@ test("the host of Patroni's leader is cut off: measured, and healed", patient, a
   });
   expect(patroni?.outageMs).toBeGreaterThan(10_000);
   expect(await site.servers[host].sh('iptables-nft-save; iptables-legacy-save')).not.toContain('PAWS-TOP');
-  console.log(
-    systems.map((one) => `host-cut, ${one.system}: outage ${one.outageMs} ms, ${one.writes.lost} lost`).join('\n'),
+  process.stdout.write(
+    systems.map((one) => `host-cut, ${one.system}: outage ${one.outageMs} ms, ${one.writes.lost} lost\n`).join(''),
   );
 });
 

@@ -187,8 +187,8 @@ test('a leader is killed and a master isolated: measured, and healed', patient, 
     } = told.runs?.[0] ?? told;
     expect([code, healed], why).toEqual([0, true]);
     expect(result?.leaderAfter).not.toBe(result?.leaderBefore);
-    console.log(
-      `over ssh, ${what.at(-1)}: writable after ${result?.phases.writableMs} ms, ${result?.writes.lost} lost`,
+    process.stdout.write(
+      `over ssh, ${what.at(-1)}: writable after ${result?.phases.writableMs} ms, ${result?.writes.lost} lost\n`,
     );
   }
 });
