@@ -29,9 +29,12 @@ function appIn(value: unknown, fail: (what: string) => never): App {
   const odd = Object.keys(given).find((key) => !(keys as readonly string[]).includes(key));
   if (odd !== undefined) return fail(`an app has no key "${odd}"; allowed are ${keys.join(', ')}`);
   const { url, command, method, headers, body, status, text } = given;
-  if (typeof command === 'string' && url === undefined) return { command };
+  if (typeof command === 'string' && command.trim() !== '' && url === undefined) return { command };
   if (typeof url !== 'string') return fail('an app needs a url or a command');
-  if (status !== undefined && !Number.isInteger(status)) return fail('the status of an app is a number such as 200');
+  if (status !== undefined && !/^[1-5]\d\d$/.test(String(status)))
+    return fail('the status of an app is a number such as 200');
+  if (method !== undefined && !/^[a-z-]+$/i.test(String(method)))
+    return fail('the method of an app is a word such as POST');
   return {
     url: urlIn(url, fail),
     ...(method === undefined ? {} : { method: String(method).toUpperCase() }),
@@ -45,12 +48,26 @@ function appIn(value: unknown, fail: (what: string) => never): App {
 /** It may have a password in it, and is not repeated. */
 function urlIn(text: string, fail: (what: string) => never): string {
   const url = URL.parse(text);
+  if (url !== null && !isDecodable(`${url.username}:${url.password}`))
+    return fail('a % in the password of an app is written %25');
   return url !== null && /^https?:$/.test(url.protocol)
     ? text
     : fail('the URL of an app begins with http:// or https://');
 }
 
+function isDecodable(text: string): boolean {
+  try {
+    decodeURIComponent(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 function namedTexts(value: unknown, fail: (what: string) => never): Readonly<Record<string, string>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return fail('headers of an app have names');
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, String(one)]));
+  const headers = Object.entries(value).map(([name, one]) => [name, String(one)] as const);
+  return headers.every(([name, text]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~\x80-\xff]*$/.test(text))
+    ? Object.fromEntries(headers)
+    : fail('a header of an app is a name and one line of Latin letters, such as Accept: text/html');
 }

@@ -111,6 +111,10 @@ export type PatroniSwitch = {
   readonly newLeader: string | null;
 };
 
+/** A client of a Postgres. Older recordings have no address. */
+export type Caller = { readonly application: string; readonly address?: string };
+export type Holder = Caller & { readonly pid: number; readonly state: string; readonly ms: number };
+
 /** PostgreSQL 12–18, one query a poll. */
 export type PostgresClaim = {
   readonly inRecovery: boolean;
@@ -130,13 +134,12 @@ export type PostgresClaim = {
     readonly locks?: {
       readonly sessions: number;
       readonly ms: number;
-      readonly by: {
-        readonly pid: number;
-        readonly application: string;
-        readonly state: string;
-        readonly ms: number;
-      } | null;
+      readonly by: Holder | null;
     };
+    /** The oldest transaction that keeps vacuum from cleaning up; `ms`: how long it has been open. */
+    readonly old?: Holder;
+    /** Connections are used up, or nearly: so many there are for usual roles, and who has the most. */
+    readonly crowded?: { readonly of: number; readonly by: readonly (Caller & { readonly connections: number })[] };
     /** No connection is free for a usual role. */
     readonly full?: true;
   };

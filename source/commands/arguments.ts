@@ -62,11 +62,11 @@ export function parseArguments(argv: readonly string[], version: () => string): 
     throw new StackError('usage', '--config names members that no engine is needed for; leave --host out');
   }
   const host = flags.config === undefined ? named : listedAddress(resolve(flags.config));
-  const { app = [] } = flags;
+  const { app = [], appHeader = [] } = flags;
   return {
     command,
     words,
-    flags: { ...flags, app, host, ...checkLogFlags(command, flags), notify, interval, timeout },
+    flags: { ...flags, app, appHeader, host, ...checkLogFlags(command, flags), notify, interval, timeout },
   };
 }
 

@@ -1,6 +1,7 @@
 import type { ConsoleMeans } from '../actions/consoles.ts';
 import { connectEngine } from '../engine/connect.ts';
 import { engineTools } from '../engine/setup/setup.ts';
+import type { Engine } from '../engine/types.ts';
 import { survey } from '../systems/find/survey.ts';
 
 /** What consoles and connection strings stand on: the engine, connected anew, and its command line. */
@@ -9,7 +10,7 @@ export async function openConsoleMeans(options: {
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string | null;
-}): Promise<ConsoleMeans> {
+}): Promise<ConsoleMeans & { readonly engine: Engine }> {
   const { host, env, project } = options;
   const engine = await connectEngine({ host, env });
   return {

@@ -11,6 +11,7 @@ type Read = {
   readonly level: Level | undefined;
   readonly notify: readonly string[];
   readonly app: readonly string[];
+  readonly appHeader: readonly string[];
   /** Bytes, as `logBytes`. */
   readonly archiveSize: number;
   readonly logBytes: number;
@@ -32,6 +33,7 @@ export const defaultFlags = {
   ),
   timeout: 120_000,
   app: [],
+  appHeader: [],
   notify: [],
   archiveSize: 2 ** 30,
   logBytes: 64 * 2 ** 20,

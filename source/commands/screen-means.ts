@@ -186,12 +186,13 @@ async function screenConsoles(
     sessions: createSessions({
       report: () => seen()?.report ?? null,
       survey: async () => {
-        const { access, containers } = await (await open()).survey();
+        const { engine, survey } = await open();
+        const { access, containers } = await survey();
         const snapshot = seen()?.snapshot;
         // With --cluster it is only some of them that are watched.
         const isWatched = ({ member: { system, name } }: Access): boolean =>
           snapshot?.[system]?.some((member) => member.name === name) === true;
-        return { access: access.filter(isWatched), containers };
+        return { access: access.filter(isWatched), containers, engine };
       },
     }),
   };

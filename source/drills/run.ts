@@ -15,6 +15,7 @@ import type {
   LedgerOptions,
   Seen,
 } from '../systems/kit/drills/types.ts';
+import { withCures } from './app/cures.ts';
 import { withApps } from './app/judge.ts';
 import { appResult, appsBack, probeApp } from './app/probe.ts';
 import { withStranded } from './app/stranded.ts';
@@ -206,7 +207,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
       report,
       probes.map((probe) => appResult(probe, { injectedAt, writableAt })),
     );
-    return withStranded(told, after, { engine: ground.engine, note: recorder.note });
+    return withStranded(told, after, { ...ground, ways: access, note: recorder.note }).then(withCures);
   } catch (error) {
     // Again, as far as it was not done: nothing may stay broken because it could not be measured.
     const undone = await healed(safety, recorder);

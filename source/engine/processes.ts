@@ -77,14 +77,20 @@ export function listeners(text: string): readonly number[] {
 /** States in which somebody holds on to the other side: ESTABLISHED, SYN_SENT, and CLOSE_WAIT, which that has ended (tcp_states.h). */
 const held = new Set(['01', '02', '08']);
 
-/** Whom those on the lines of /proc/net/tcp talk to, `172.28.2.1:5432`, once for each connection. */
-export function peersIn(text: string): readonly string[] {
-  const lines = text.matchAll(/^\s*\d+: [0-9A-F]+:[0-9A-F]{4} ([0-9A-F]+):([0-9A-F]{4}) ([0-9A-F]{2}) /gm);
-  return [...lines].flatMap(([, address = '', port = '', state = '']) => {
-    // Each 32 bits in the machine's order; of IPv6 only what stands for an IPv4 address.
-    const four = address.length === 8 ? address : /^0{16}FFFF0000(.{8})$/.exec(address)?.[1];
-    if (!held.has(state) || four === undefined) return [];
-    const bytes = four.match(/../g)?.toReversed() ?? [];
-    return [`${bytes.map((byte) => Number.parseInt(byte, 16)).join('.')}:${Number.parseInt(port, 16)}`];
+/** A TCP connection as one of its ends has it: its own port, the other end, its user, and what files know it by. */
+export type Socket = { readonly port: number; readonly peer: string; readonly uid: number; readonly inode: string };
+
+/** The connections on the lines of /proc/net/tcp that somebody holds on to. */
+export function connectionsIn(text: string): readonly Socket[] {
+  const lines = text.matchAll(/^ *\d+: \w+:(\w{4}) (\w+):(\w{4}) (\w\w) \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
+  return [...lines].flatMap(([, own = '', address = '', port = '', state = '', uid, inode = '']) => {
+    // Each 32 bits in the machine's order; of IPv6 only the loopback, and what stands for an IPv4 address.
+    const four = address.replace(/^0{16}FFFF0000/, '').replace(/^0{24}01000000$/, '0100007F');
+    if (!held.has(state) || four.length !== 8) return [];
+    const peer = `${Buffer.from(four, 'hex').reverse().join('.')}:${Number.parseInt(port, 16)}`;
+    return [{ port: Number.parseInt(own, 16), peer, uid: Number(uid), inode }];
   });
 }
+
+/** Whom they talk to, `172.28.2.1:5432`, once for each connection. */
+export const peersIn = (text: string): readonly string[] => connectionsIn(text).map(({ peer }) => peer);

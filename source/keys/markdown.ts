@@ -8,6 +8,7 @@ const scopeTitles: Record<Scope, string> = {
   global: 'Everywhere',
   list: 'In a list',
   log: 'In logs',
+  sessions: 'In the sessions',
   dialog: 'In a menu',
   drill: 'In the drills',
   past: 'In the past',

@@ -3,9 +3,10 @@ import type { ActionIntent } from '../ui/actions/action-types.ts';
 import type { DrillIntent } from '../ui/drills/state-drills.ts';
 import type { LogIntent } from '../ui/logs/log-types.ts';
 import type { PastIntent } from '../ui/past/state-past.ts';
+import type { SessionIntent } from '../ui/sessions/feature.ts';
 
 /** Where a key is live. The stack of live scopes, innermost first, decides which binding a chord means. */
-export const scopes = ['global', 'list', 'log', 'dialog', 'drill', 'past', 'text'] as const;
+export const scopes = ['global', 'list', 'log', 'sessions', 'dialog', 'drill', 'past', 'text'] as const;
 export type Scope = (typeof scopes)[number];
 
 /** What a key asks for, as data. What features have keys for is said by them. */
@@ -38,6 +39,7 @@ export type Intent =
   | DrillIntent
   | LogIntent
   | ActionIntent
+  | SessionIntent
   | PastIntent;
 
 export type Binding = {

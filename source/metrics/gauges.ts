@@ -59,7 +59,7 @@ export function gaugesOf({ report: whole, snapshot }: Pick<View, 'report' | 'sna
     const own = (snapshot.stranded ?? []).filter(
       ({ system, leader }) => system === labels.system && leader === kind.leader?.(report),
     );
-    return kind.sessions === undefined ? null : new Set(own.map(({ client }) => client)).size;
+    return kind.hasMoved === undefined ? null : new Set(own.map(({ client }) => client)).size;
   });
   return [
     gauge('stack_info', 'The stack that is watched.', [[{ stack: whole.stack, profile: whole.profile ?? '' }, 1]]),

@@ -65,7 +65,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     containers: () => containers,
     log: () => log.events,
   });
-  const stranded = createStranded(() => ({ ...watch, snapshot: store.get()?.snapshot }), tell);
+  const stranded = createStranded(() => ({ ...watch, discovered, snapshot: store.get()?.snapshot }), tell);
   let discovered: Discovered | null = null;
   let wanted: ReadonlySet<string> | null = null;
   let previous: Known | null = null;
@@ -175,7 +175,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       previous = now;
       heartbeat.beatIn(report);
       rhythm.look(report);
-      stranded.follow(report);
+      stranded.follow(report, taken);
     }
     watchAges(at);
     const before = shape;
@@ -264,7 +264,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       await round();
       late.now();
     },
-    prove: () => heartbeat.prove(store.get()?.report ?? null),
+    prove: () => heartbeat.prove(store.get()?.report ?? null).then(stranded.looked),
     sampleOnly(names) {
       wanted = names;
     },

@@ -1,60 +1,26 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { toProblem } from '../base/errors.ts';
 import type { Told } from '../base/events.ts';
-import { memberAt } from '../base/members.ts';
-import type { System as Name } from '../base/topology.ts';
-import type { ContainerDetails, Engine } from '../engine/types.ts';
+import { type System as Name, serviceAt } from '../base/topology.ts';
+import type { Access, Discovered } from '../engine/types.ts';
+import { clustersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import type { Probed, Snapshot, Stranded } from '../stack/snapshot.ts';
-import { strandedWords } from '../stack/stranded.ts';
+import type { Snapshot, Stranded } from '../stack/snapshot.ts';
+import { strandedKey, strandedWords } from '../stack/stranded.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import type { createHolding, Ground, Moved } from './clients/holding.ts';
 import type { watchEngine } from './engine-watch.ts';
 import { later } from './later.ts';
 
-/** Who led before, and who leads now. */
-export type Moved = { readonly system: string; readonly from: string; readonly to: string };
-
-/**
- * Who holds connections to a member that led before, and none to the one that leads now: its pool keeps dead ones, or it knows no
- * other. Whoever has found the new leader may read from the old one. Containers of the stack that are no members themselves.
- */
-export async function strandedClients(
-  moved: readonly Moved[],
-  snapshot: Snapshot,
-  all: readonly ContainerDetails[],
-  engine: Pick<Engine, 'peers'>,
-): Promise<readonly Stranded[]> {
-  const clients = new Map(
-    snapshot.containers.flatMap((box) =>
-      box.role === null || box.role === 'backend' ? [[box.id, box.service ?? box.name]] : [],
-    ),
-  );
-  const running = all.filter(({ container, pid }) => clients.has(container.id) && pid !== null);
-  const each = running.map(async ({ container: { id }, pid }) => {
-    const peers = await engine.peers({ id, pid });
-    return moved.flatMap(({ system, from, to }): readonly Stranded[] => {
-      const members: readonly Probed<unknown>[] = snapshot[system as Name] ?? [];
-      const at = peers.map((peer) => memberAt(members, peer)?.name);
-      const connections = at.filter((name) => name === from).length;
-      if (connections === 0 || at.includes(to)) return [];
-      return [{ client: clients.get(id) ?? id, system, connections, member: from, leader: to }];
-    });
-  });
-  return moved.length === 0 ? [] : (await Promise.all(each)).flat();
-}
-
-/** That it is so, and that it is over. */
-function tellStranded(now: readonly Stranded[], before: readonly Stranded[], tell: (told: Told) => void): void {
-  const keyOf = ({ client, system }: Stranded): string => `${system} ${client}`;
-  const isIn = (all: readonly Stranded[], one: Stranded): boolean => all.some((other) => keyOf(other) === keyOf(one));
-  const say = (one: Stranded, text: string): void =>
-    tell({ at: Date.now(), source: 'paws-top', system: one.system as Name, subject: one.client, level: 'info', text });
-  for (const one of now) if (!isIn(before, one)) say(one, strandedWords([one])[0] ?? '');
-  for (const one of before) if (!isIn(now, one)) say(one, `${one.client} no longer holds on to ${one.member}`);
-}
-
-/** So long a client may take to find the new leader, and so often it is looked at again. */
-const graceMs = 3_000;
+/** So long a client may take to find the new leader: a connect_timeout of 2 s on the old one, and a little. */
+const graceMs = 2_100;
+/** Who only tries one member after the other is at none for so long. */
+const passingMs = 1_000;
+/** How often it is looked at: in the first minute where that takes no command in a container, and else. */
+const quickMs = 250;
+const quickForMs = 60_000;
 const againMs = 2_000;
 /** Who has not found it by then is told of until he has; nobody new is looked for. */
 const longestMs = 300_000;
@@ -63,46 +29,134 @@ type EngineWatch = ReturnType<typeof watchEngine>;
 /** What is seen, and the engine behind it, as far as there are any. */
 type Look = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'view'>> & {
   readonly snapshot: Snapshot | undefined;
+  readonly discovered: Discovered | null;
 };
+type Move = Moved & { readonly at: number };
+type Holding = ReturnType<typeof createHolding>;
+
+const isAbout = ({ system, from }: Moved, one: Stranded): boolean => one.system === system && one.member === from;
 
 /** Looks for stranded clients after a change of leader, and at no other time. */
 export function createStranded(look: Look, tell: (told: Told) => void) {
-  const leaders = new Map<Name, string>();
-  let moved: readonly (Moved & { readonly until: number })[] = [];
+  /** By cluster, with the ways of the last time that it took writes. */
+  const leaders = new Map<string, { readonly name: string; readonly ways: readonly Access[] }>();
+  let moved: readonly Move[] = [];
   let held: readonly Stranded[] = [];
-  const again = later(() => void sample());
+  let seenSince: ReadonlyMap<string, number> = new Map();
+  let askedAt = -Infinity;
+  let holding: Holding | null = null;
+  let looked = Promise.resolve();
+  const again = later(() => inTurn(sample));
 
-  async function sample(): Promise<void> {
-    const { engine, details = [], view, snapshot } = look();
-    const now = performance.now();
-    moved = moved.filter(({ until, system }) => until > now || held.some((one) => one.system === system));
-    // Without the engine nothing is known, and what was known may have changed.
-    const isKnown = engine != null && snapshot !== undefined && view?.state === 'connected';
-    const found = isKnown ? await strandedClients(moved, snapshot, details, engine).catch(() => held) : held;
+  const say = (text: string, one?: Stranded): void =>
+    tell({
+      at: Date.now(),
+      source: 'paws-top',
+      ...(one && { system: one.system as Name }),
+      subject: one?.client ?? null,
+      level: 'info',
+      text,
+    });
+  const heldAs = (one: Stranded, among = held) => among.find((other) => strandedKey(other) === strandedKey(one));
+
+  function hold(now: readonly Stranded[]): void {
     const before = held;
-    held = found;
-    if (JSON.stringify(found) !== JSON.stringify(before)) tellStranded(found, before, tell);
-    if (moved.length > 0) again.within(againMs);
+    held = now;
+    for (const one of now) {
+      const was = heldAs(one, before);
+      if (was === undefined || was.writes !== one.writes) say(strandedWords([one])[0] ?? '', one);
+    }
+    for (const one of before) if (!heldAs(one)) say(`${one.client} no longer holds on to ${one.member}`, one);
+  }
+
+  function inTurn(work: (by: Holding, ground: Ground) => Promise<void>): void {
+    looked = looked
+      .then(async () => {
+        holding ??= (await import('./clients/holding.ts')).createHolding();
+        const { engine, details = [], view, snapshot, discovered } = look();
+        if (view === undefined) return; // stopped
+        // Without the engine nothing is known, and what was known stays.
+        if (engine != null && snapshot !== undefined && view.state === 'connected') {
+          await work(holding, { engine, snapshot, details, access: discovered?.access ?? [] });
+        }
+        const isQuick = engine?.local === true && moved.some(({ at }) => performance.now() - at < quickForMs);
+        if (moved.length > 0) again.within(isQuick ? quickMs : againMs);
+      })
+      .catch((error: unknown) => say(`whom clients are connected to is not known: ${toProblem(error).message}`));
+  }
+
+  async function sample(by: Holding, ground: Ground): Promise<void> {
+    const found = await by.stranded(moved, ground);
+    const now = performance.now();
+    seenSince = new Map(found.map(strandedKey).map((key) => [key, seenSince.get(key) ?? now]));
+    const isSure = (one: Stranded): boolean =>
+      now - (seenSince.get(strandedKey(one)) ?? now) >= passingMs &&
+      moved.some((move) => isAbout(move, one) && now - move.at >= graceMs);
+    hold(found.filter((one) => heldAs(one) || isSure(one)).map((one) => ({ ...heldAs(one), ...one })));
+    moved = moved.filter((move) => now - move.at < longestMs || held.some((one) => isAbout(move, one)));
+    if (held.length === 0 || now - askedAt < againMs) return;
+    askedAt = now;
+    hold(await by.withWrites(held, ground));
+  }
+
+  /** Of a change before we watched any other member may be the former leader: who holds on to one is named with a cause. */
+  async function recall(maybe: readonly Move[], by: Holding, ground: Ground): Promise<void> {
+    const first = await by.withWrites(await by.stranded(maybe, ground), ground);
+    const causes = await Promise.all(first.map((one) => one.writes ?? by.hasLed(one, ground)));
+    if (!causes.includes(true)) return;
+    await sleep(passingMs);
+    const still = await by.stranded(maybe, ground);
+    const found = first.filter((one, index) => causes[index] && heldAs(one, still));
+    moved = [...moved, ...maybe.filter((move) => found.some((one) => isAbout(move, one)))];
+    hold([...held, ...found]);
   }
 
   return {
-    /** Notices who leads now. Of several clusters of a kind nobody is looked for. */
-    follow(report: Report): void {
+    /** Notices who takes the writes of each cluster now. */
+    follow(report: Report, snapshot: Snapshot): void {
+      const ways = look().discovered?.access ?? [];
       for (const system of systemNames) {
-        const { leader }: System = systems[system];
-        const part = report[system] ?? null;
-        const isOne = report.clusters?.some((cluster) => cluster.system === system) !== true;
-        const now = part === null || !isOne ? null : (leader?.(part) ?? null);
-        if (now === null) continue;
-        const before = leaders.get(system);
-        leaders.set(system, now);
-        if (before === undefined || before === now) continue;
-        const until = performance.now() + longestMs;
-        moved = [...moved.filter((one) => one.system !== system), { system, from: before, to: now, until }];
-        again.within(graceMs);
+        const { leader, hasMoved }: System = systems[system];
+        if (hasMoved === undefined) continue;
+        for (const { name, report: part } of clustersIn(report, system)) {
+          const to = leader?.(part) ?? null;
+          if (to === null || ('writable' in part && part.writable === false)) continue;
+          const before = leaders.get(`${system} ${name}`);
+          leaders.set(`${system} ${name}`, { name: to, ways });
+          if (before?.name === to) continue;
+          if (before === undefined) {
+            const others = hasMoved(snapshot) ? part.members.filter((member) => member.name !== to) : [];
+            const maybe = others.map(({ name: from }) => ({ system, from, to, ways, at: -Infinity }));
+            if (maybe.length > 0) inTurn((by, ground) => recall(maybe, by, ground));
+            continue;
+          }
+          // Who has missed the change before this one is no better off, unless it is his member that leads again.
+          moved = [...moved, { system, from: before.name, to, ways: before.ways, at: performance.now() }]
+            .map((move) => (move.system === system && move.to === before.name ? { ...move, to } : move))
+            .filter((move) => move.from !== move.to);
+          again.stop();
+          again.within(0);
+        }
       }
     },
-    read: (): Pick<Snapshot, 'stranded'> => (held.length === 0 ? {} : { stranded: held }),
+    /** Resolves when what is being looked at has been. */
+    looked: (): Promise<void> => looked,
+    read(): Pick<Snapshot, 'stranded' | 'clients'> {
+      const { details = [], discovered } = look();
+      // What comes from a member or through a proxy is better known as it calls itself.
+      const members = new Set(discovered?.topology.members.map(({ container }) => container));
+      const clients = details
+        .filter(({ container }) => container.project === discovered?.topology.stack && !members.has(container.name))
+        .flatMap(({ container, networks }) =>
+          networks.flatMap(({ address }) =>
+            address === null ? [] : [[address, serviceAt(container) ?? container.name]],
+          ),
+        );
+      return {
+        ...(held.length === 0 ? {} : { stranded: held }),
+        ...(clients.length === 0 ? {} : { clients: Object.fromEntries(clients) }),
+      };
+    },
     stop: again.stop,
   };
 }

@@ -1,128 +1,132 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { toProblem } from '../base/errors.ts';
-import { list } from '../base/format.ts';
-import type { Access, ContainerDetails } from '../engine/types.ts';
+import { StackError, toProblem } from '../base/errors.ts';
+import { roleName } from '../base/format.ts';
+import type { Member } from '../base/topology.ts';
+import type { Access } from '../engine/types.ts';
 import { createStore } from '../monitor/store.ts';
-import { inCluster } from '../stack/clusters.ts';
+import { clustersIn, membersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import { systemNames } from '../systems/by-system.ts';
-import type { Ways } from '../systems/kit/connection-parts.ts';
-import type { Probe } from '../systems/kit/probe.ts';
-import { keyOf, type Session, type SessionRow, type Sessions, type SessionsSeen } from '../systems/kit/sessions.ts';
+import type { At, SessionRow, Sessions, SessionsSeen, SessionView } from '../systems/kit/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { inPlace } from './order.ts';
+import type { Ground } from './naming.ts';
+import { merged, openSource, type Source, unnamed } from './views.ts';
 
 const everyMs = 1_000;
-/** Longer than a second one may have to wait for a member that hangs. */
-const deadlineMs = 1_000;
-
-type Opened = { readonly ways: Ways; readonly asked: readonly Asked[] };
-type Asked = { readonly access: Access; readonly probe: Probe<readonly Session[]> };
+/** Where somebody may have moved or come, the containers are looked at again, at most so often. */
+const surveyEveryMs = 3_000;
 
 type Means = {
   /** The members that are watched, and the ways to them. */
-  readonly survey: () => Promise<Ways>;
+  readonly survey: () => Promise<Ground>;
   /** null: nothing has been seen yet. */
   readonly report: () => Report | null;
 };
+/** By the way as JSON: what has been scanned lasts for as long as that is the same. */
+type Opened = Map<string, { readonly way: Access; readonly source: Source }>;
 
-/** The sessions of all members, asked for as long as somebody looks. */
+/** What clients do at all members, asked for as long as somebody looks. */
 export function createSessions({ survey, report }: Means): Sessions {
   const latest = createStore<SessionsSeen>();
+  let surveyed: Ground | null = null;
 
-  async function watch(signal: AbortSignal): Promise<void> {
-    let opened: Opened | null = null;
+  async function watch(view: SessionView, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+    const opened: Opened = new Map();
     const close = (): void => {
-      for (const { probe } of opened?.asked ?? []) probe.close();
-      opened = null;
+      for (const { source } of opened.values()) source.close();
     };
-    while (!signal.aborted) {
-      try {
-        if (opened === null) {
-          const ways = await survey();
-          opened = { ways, asked: await openAll(ways) };
-        }
-        const seen = await askAll(opened, leadersIn(report()));
-        if (!signal.aborted) latest.publish(seen);
-        // Somebody may have moved.
-        if (seen.unread.length > 0) close();
-      } catch (error) {
-        close();
-        if (!signal.aborted) latest.publish({ rows: latest.get()?.rows ?? [], unread: [toProblem(error).message] });
+    signal.addEventListener('abort', close);
+    let ground: Ground | null = null;
+    let surveyedAt = 0;
+    let lookedFor = '';
+
+    async function ask(): Promise<SessionsSeen> {
+      if (ground === null) {
+        ground = await survey();
+        surveyed = ground;
+        surveyedAt = performance.now();
+        await follow(opened, view, signal.aborted ? [] : ground.access);
       }
-      await sleep(everyMs, undefined, { signal }).catch(() => {}); // nobody looks any more
+      const on = ground;
+      const answers = await Promise.allSettled(
+        [...opened.values()].map(({ way, source }) => source.ask(placeOf(way.member, report()), on)),
+      );
+      const seen = merged(
+        answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
+        answers.flatMap((answer) => (answer.status === 'rejected' ? [toProblem(answer.reason).message] : [])),
+      );
+      const running = report()?.containers.filter(({ state }) => state === 'running');
+      const around = `${running?.map(({ name }) => name)} ${unnamed(seen)}`;
+      if (performance.now() - surveyedAt >= surveyEveryMs && (seen.unread.length > 0 || around !== lookedFor)) {
+        lookedFor = around;
+        ground = null;
+      }
+      return seen;
+    }
+
+    const isWanted = (): boolean => !signal.aborted && (!isHeld() || latest.get() === null);
+    while (!signal.aborted) {
+      const over = sleep(everyMs, undefined, { signal }).catch(() => {}); // nobody looks any more
+      if (isWanted()) {
+        const seen = await ask().catch((error: unknown) => ({
+          rows: [],
+          ...latest.get(),
+          unread: [toProblem(error).message],
+        }));
+        if (isWanted()) latest.publish(seen);
+      }
+      await over;
     }
     close();
   }
 
+  async function memberOf({ system, member }: SessionRow) {
+    const way = surveyed?.access.find((one) => one.member.system === system && one.member.name === member);
+    if (way === undefined) throw new StackError('precondition', `${member} is not here any more`);
+    const { clients, title }: System = systems[system];
+    return { way, title, ...(await clients?.()) };
+  }
+
   return {
-    watch() {
+    watch(view = 'sessions', isHeld = () => false) {
       const leaving = new AbortController();
-      void watch(leaving.signal);
+      latest.publish(null);
+      void watch(view, isHeld, leaving.signal);
       return () => leaving.abort();
     },
     latest,
+    async whole(row) {
+      const { way, whole } = await memberOf(row);
+      return whole?.(way, row) ?? row.query;
+    },
+    async explain(row) {
+      const { way, title, explain } = await memberOf(row);
+      if (explain === undefined) throw new StackError('rejected', `${title} makes no plans`);
+      return explain(way, row);
+    },
   };
 }
 
-async function openAll({ access }: Ways): Promise<readonly Asked[]> {
-  const opened = access.map(async (way): Promise<readonly Asked[]> => {
-    const { sessions }: System = systems[way.member.system];
-    return sessions === undefined ? [] : [{ access: way, probe: (await sessions())(way, deadlineMs) }];
-  });
-  return (await Promise.all(opened)).flat();
-}
-
-async function askAll({ ways, asked }: Opened, leaders: ReadonlySet<string>): Promise<SessionsSeen> {
-  const answers = await Promise.allSettled(asked.map(({ probe }) => probe.ask()));
-  const clientOf = clientsOf(ways.containers);
-  const unread: string[] = [];
-  const rows = answers.flatMap((answer, index): readonly SessionRow[] => {
-    const member = asked[index]?.access.member;
-    if (member === undefined) return [];
-    if (answer.status === 'rejected') {
-      unread.push(toProblem(answer.reason).message);
-      return [];
-    }
-    const { system, name } = member;
-    return answer.value.map((session) => ({
-      ...session,
-      key: keyOf({ system, member: name }, session.id),
-      system,
-      member: name,
-      leads: leaders.has(`${system} ${name}`),
-      client: clientOf(session.address) ?? name,
-    }));
-  });
-  return { rows: inPlace(rows), unread };
-}
-
-/** Who leads in each cluster, by system and name. */
-const leadersIn = (report: Report | null): ReadonlySet<string> =>
-  new Set(
-    systemNames.flatMap((name) => {
-      const { leader }: System = systems[name];
-      const clusters = report?.clusters?.filter(({ system }) => system === name) ?? [];
-      const parts = clusters.length === 0 ? [report] : clusters.map((cluster) => report && inCluster(report, cluster));
-      return parts.flatMap((part) => {
-        const own = part?.[name] ?? null;
-        const who = own === null ? null : leader?.(own);
-        return who == null ? [] : [`${name} ${who}`];
-      });
-    }),
-  );
-
-/** The container behind an address, else the address. A published port is reached from the gateway of its network. */
-function clientsOf(containers: readonly ContainerDetails[]): (address: string | null) => string | null {
-  const byAddress = new Map<string, string[]>();
-  for (const { container, networks } of containers) {
-    for (const { address, ipv6 } of networks) {
-      for (const at of [address, ipv6]) {
-        if (at == null) continue;
-        byAddress.set(at, [...(byAddress.get(at) ?? []), container.service ?? container.name]);
-      }
-    }
+async function follow(opened: Opened, view: SessionView, access: readonly Access[]): Promise<void> {
+  const ways = new Map(access.map((way) => [JSON.stringify(way), way]));
+  for (const [key, { source }] of opened) {
+    if (ways.has(key)) continue;
+    source.close();
+    opened.delete(key);
   }
-  return (address) => (address === null ? null : list(byAddress.get(address) ?? [address]));
+  for (const [key, way] of ways) {
+    const source = opened.has(key) ? null : await openSource(view, way);
+    if (source !== null) opened.set(key, { way, source });
+  }
+}
+
+function placeOf({ system, name }: Member, report: Report | null): Omit<At, 'key'> {
+  const { leader, writes }: System = systems[system];
+  const row = report === null ? undefined : membersIn(report, system).find((one) => one.name === name);
+  return {
+    system,
+    member: name,
+    leads: report !== null && clustersIn(report, system).some((cluster) => leader?.(cluster.report) === name),
+    role: writes?.through === undefined ? roleName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
+  };
 }

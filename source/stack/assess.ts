@@ -41,6 +41,7 @@ export function report(snapshot: Snapshot): Report {
       ...(engine.problem === null ? {} : { error: engine.problem.message }),
     },
     containers: containers.rows,
+    ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
     ...(several.length === 0
       ? {}
       : {

@@ -1,6 +1,7 @@
 import type { ReadingStatus } from '../base/reading.ts';
 import type { ContainerState, Health, System, Via } from '../base/topology.ts';
 import type { BySystem, Reports } from '../systems/systems.ts';
+import type { Stranded } from './snapshot.ts';
 
 /** The contract of `status --json`; also what the screen draws. Times in ms, sizes in bytes. */
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -192,6 +193,8 @@ export type Report = {
   readonly containers: readonly ContainerRow[];
   /** Absent where there is but one. */
   readonly hosts?: readonly HostRow[];
+  /** Clients that have not followed a change of leader; absent: none. */
+  readonly stranded?: readonly Stranded[];
   /** Of the systems that have several here, all of them; absent where none has. */
   readonly clusters?: readonly ClusterReport[];
 } & BySystem<Reports>;

@@ -25,6 +25,8 @@ export type Stranded = {
   readonly connections: number;
   readonly member: string;
   readonly leader: string;
+  /** It was seen trying to write there. */
+  readonly writes?: true;
 };
 
 export type EngineView = {
@@ -55,6 +57,8 @@ export type Snapshot = {
   readonly stranded?: readonly Stranded[];
   /** Absent where observe does not run. */
   readonly graphs?: Graphs;
+  /** What the containers are called, by the addresses that members know their clients by. */
+  readonly clients?: Readonly<Record<string, string>>;
   /** What becomes of our own writes; absent where none is sent. */
   readonly heartbeat?: { readonly [Kind in System]?: Beat };
 } & BySystem<Members>;

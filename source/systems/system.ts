@@ -18,7 +18,7 @@ import type { FigureOf } from './kit/figures.ts';
 import type { OpenBeatLine, OpenProof } from './kit/heartbeat.ts';
 import type { Hearsay, SystemPane } from './kit/pane.ts';
 import type { Probe } from './kit/probe.ts';
-import type { Session } from './kit/sessions.ts';
+import type { Clients } from './kit/sessions.ts';
 import type { StatusPart } from './kit/status.ts';
 import type { Shapes } from './systems.ts';
 
@@ -80,8 +80,10 @@ export type System<S extends Shape = Shape> = {
   readonly hearsay?: Hearsay;
   /** What a member is asked: opens a probe, which connects at the first ask. `deadlineMs` holds for each. */
   readonly probes: { readonly [Question in keyof S['claims']]: () => Promise<Open<S['claims'][Question]>> };
-  /** What its clients do at a member; `end-session` among its actions ends one. */
-  readonly sessions?: () => Promise<Open<readonly Session[]>>;
+  /** What its clients do at a member. */
+  readonly clients?: () => Promise<Clients>;
+  /** Whether another member has ever led; left out: clients need not follow who does. */
+  readonly hasMoved?: (snapshot: Snapshot) => boolean;
   /** What it tells by itself, for as long as the timeline goes on. `attend`: something may have happened to those who push nothing. */
   readonly keep?: (tell: Tell, attend: () => void) => Promise<Keeper>;
   /** Who notices and who is elected, as it tells it itself: the clock of a drill. */

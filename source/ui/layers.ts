@@ -2,10 +2,12 @@ import type { Intent } from '../keys/types.ts';
 import type { Span } from '../monitor/types.ts';
 import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
+import type { SessionView } from '../systems/kit/sessions.ts';
 import type { Sort, Sortable } from '../text/table.ts';
 import type { ActionLayer, Offer } from './actions/action-types.ts';
 import type { LogLayer, LogLook, LogShown } from './logs/log-types.ts';
 import { keysFor, noMeans } from './means.ts';
+import type { ListLayer, RowLayer } from './sessions/feature.ts';
 
 /** What lies over the overview. The last one is on top and gets the keys. */
 export type Layer =
@@ -22,7 +24,9 @@ export type Layer =
   | DrillLayer
   | LogLayer
   | LogDialogLayer
-  | ActionLayer;
+  | ActionLayer
+  | ListLayer
+  | RowLayer;
 
 /** What drills put over it. */
 export type DrillLayer =
@@ -65,7 +69,7 @@ export type UiState = ReturnType<typeof keysFor> & {
   /** By pane, in which place among the rows the selected one stood: when it goes, the one there is next. */
   readonly places: Readonly<Partial<Record<PaneId, number>>>;
   readonly filters: Readonly<Partial<Record<PaneId, string>>>;
-  readonly sorts: Readonly<Partial<Record<PaneId, Sort>>>;
+  readonly sorts: Readonly<Partial<Record<PaneId | SessionView, Sort>>>;
   /** Printable keys go into the filter on top; `anew`: the first of them takes the place of what is there. */
   readonly typing: boolean | 'anew';
   readonly showStopped: boolean;
@@ -205,6 +209,10 @@ export function filterOf(state: UiState): string {
   if (top === undefined) return state.filters[state.pane] ?? '';
   return 'filter' in top ? top.filter : '';
 }
+
+/** The table that sorting is about. */
+export const sortedIn = ({ layers, pane }: UiState): PaneId | SessionView =>
+  layers.find((layer) => layer.kind === 'sessions')?.view ?? pane;
 
 export const closeTop = (state: UiState): UiState => ({ ...state, layers: state.layers.slice(0, -1), typing: false });
 

@@ -39,7 +39,7 @@ export function isEnabled(state: UiState, intent: Intent): boolean {
     case 'stopped':
       return !layered && state.pane === 'containers';
     case 'sort':
-      return top?.kind === 'sort' || (!layered && state.pane !== 'timeline');
+      return top?.kind === 'sort' || top?.kind === 'sessions' || (!layered && state.pane !== 'timeline');
     case 'open':
     case 'zoom':
       return !layered;
@@ -80,6 +80,7 @@ const still: ReadonlySet<Layer['kind']> = new Set(['confirm', 'heal', 'leave', '
 
 /** Whether there is such a key at all: with --read-only none that changes anything, without logs none of them. */
 export function isOffered(state: UiState, binding: Binding): boolean {
+  if (binding.scope === 'sessions') return state.sessions && !state.replay;
   if (binding.intent.ui === 'hold') return !state.replay;
   return (keyOf(binding.intent)?.there(state) ?? true) && (state.logs || !ofLogs(binding));
 }

@@ -16,6 +16,7 @@ import {
   type Shown,
   selectedEvent,
   selectedKey,
+  sortedIn,
   type UiState,
 } from './layers.ts';
 import { acceptedToggles, hushed, movedInLog, paused, searched } from './logs/state-logs.ts';
@@ -182,7 +183,7 @@ function sortMenu(state: UiState, shown: Shown): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'sort') return moved(state, top.index + 1 < shown.lines ? 1 : -Infinity, shown);
   if (shown.sortable.length === 0) return state;
-  const current = shown.sortable.findIndex(({ column }) => column === state.sorts[state.pane]?.column);
+  const current = shown.sortable.findIndex(({ column }) => column === state.sorts[sortedIn(state)]?.column);
   return layered(state, { kind: 'sort', index: Math.max(0, current) });
 }
 
@@ -194,6 +195,6 @@ function accepted(state: UiState, shown: Shown): UiState {
   if (top?.kind !== 'sort') return { ...state, typing: false };
   const chosen = shown.sortable[top.index];
   if (chosen === undefined) return closeTop(state);
-  const sort = sortAfter(chosen, state.sorts[state.pane]);
-  return { ...closeTop(state), sorts: { ...state.sorts, [state.pane]: sort } };
+  const sort = sortAfter(chosen, state.sorts[sortedIn(state)]);
+  return { ...closeTop(state), sorts: { ...state.sorts, [sortedIn(state)]: sort } };
 }

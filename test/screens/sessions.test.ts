@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createStore } from '../../source/monitor/store.ts';
 import { inPlace } from '../../source/sessions/order.ts';
-import type { SessionsSeen } from '../../source/systems/kit/sessions.ts';
+import type { SessionRow, SessionsSeen } from '../../source/systems/kit/sessions.ts';
 import { session } from '../sessions/session.ts';
 import { action, fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';
@@ -36,6 +36,8 @@ function fake(seen: SessionsSeen | null) {
   return {
     sessions: {
       latest,
+      whole: async ({ query }: SessionRow) => `${query} -- and the rest`,
+      explain: () => Promise.reject(new Error('it has left')),
       watch() {
         watching += 1;
         if (seen !== null) setImmediate(() => latest.publish(seen));
@@ -107,4 +109,20 @@ test('x asks before the selected one is ended, whoever moves meanwhile', async (
   expect(text).toMatch(/End a session ── patroni2/);
   expect(actions.asked).toEqual(['preview patroni.end-session patroni2 "830"']);
   expect(watching()).toBe(1);
+});
+
+test('sorted by a column the tree is flat; those who block can be had alone; one is opened and explained', async () => {
+  const screen = await openScreen({ sessions: fake({ rows: queue, unread: [] }).sessions });
+  screen.type('Q');
+  await screen.until(/3 held up/);
+  screen.type('s');
+  await screen.until(/Sort Sessions by/);
+  screen.type('sssssss\r');
+  expect(await screen.until(/↓FOR/)).toMatch(/│ 700 .*\n│ 812 .*\n│ 830 /);
+  screen.type('aaa');
+  expect((await screen.until(/only blocking/)).match(/^│ \d+/gm)).toEqual(['│ 812', '│ 830']);
+  screen.type('\r');
+  await screen.until(/update accounts +│\n│ +set balance .* -- and the rest/);
+  screen.type('e');
+  await screen.until(/plan +none: it has left/);
 });

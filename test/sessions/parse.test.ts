@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { withoutPasswords } from '../../source/systems/patroni/ask/sessions.ts';
-import { parseClients } from '../../source/systems/redis/ask/sessions.ts';
+import { withoutPasswords } from '../../source/base/passwords.ts';
+import { parseClients } from '../../source/systems/redis/clients/sessions.ts';
+import { parseSlowLog } from '../../source/systems/redis/clients/slow.ts';
 
 test.each([
   ["alter role app password 'hush'", "alter role app password '…'"],
@@ -13,6 +14,12 @@ test.each([
     "create subscription s connection 'host=a password=… user=b'",
   ],
   ["select dblink('postgres://app:hush@db/shop')", "select dblink('postgres://app:…@db/shop')"],
+  ["update users set password = 'hush hush' where id = 7", "update users set password = '…' where id = 7"],
+  ["update users set hash = crypt('hush', salt)", "update users set hash = crypt('…', salt)"],
+  ["Filter: ((password)::text = 'hush'::text)", "Filter: ((password)::text = '…'::text)"],
+  ["select dblink('password=''hu sh'' host=a')", "select dblink('password=… host=a')"],
+  [`select '{"password": "hu sh"}'`, `select '{"password": …}'`],
+  ['update users set password = $1', 'update users set password = $1'],
   ["select password from accounts where id = '7'", "select password from accounts where id = '7'"],
 ])('a password in a statement is not shown: %s', (sql, shown) => {
   expect(withoutPasswords(sql)).toBe(shown);
@@ -41,5 +48,23 @@ test('clients of Redis, without those that belong to it', () => {
       query: 'get',
     },
     { id: '8', address: 'fd00::9', state: 'active', waits: 'blpop' },
+  ]);
+});
+
+test.each(['password', "password '\\", '://a:', 'password $a$', 'token ', ' '])(
+  'a million characters of %j are masked to their end',
+  (piece) => {
+    expect(withoutPasswords(`${piece.repeat(1e6 / piece.length)} redis://:hush@db`)).not.toContain('hush');
+  },
+);
+
+test('the slow log has no passwords', () => {
+  const commands = ['auth app hush', 'config set requirepass hush', 'acl setuser app >hush', 'keys *'];
+  const entries = parseSlowLog(commands.map((words, id) => [id, 1, 12_000, words.split(' '), '172.20.0.9:5', '']));
+  expect(entries.map(({ command }) => command)).toEqual([
+    'auth … …',
+    'config set requirepass …',
+    'acl setuser … …',
+    'keys *',
   ]);
 });

@@ -6,6 +6,9 @@ export function session(id: string, parts: Partial<SessionRow> = {}): SessionRow
   return {
     ...member,
     leads: true,
+    role: 'leader',
+    port: 50_000,
+    ageMs: 3_600_000,
     key: keyOf(member, id),
     id,
     user: 'app',

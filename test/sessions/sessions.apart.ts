@@ -55,6 +55,9 @@ test('a queue for a lock: its root, its order and its clients are right, and end
     expect.stringMatching(/^│ └ PID db ★ migration Lock relation alter table/),
     ...Array.from({ length: 5 }, () => expect.stringMatching(/^│ └ PID db ★ readers Lock relation select count/)),
   ]);
+  await stack.told(({ verdict }) =>
+    verdict.reasons.some(({ text }) => /6 sessions waiting .* in the way is forgetful /.test(text)),
+  );
   terminal.press('x');
   await terminal.waitFor(/› end the session/);
   expect(terminal.screen()).toMatch(/postgres is connected to postgres, as "forgetful"/);

@@ -6,6 +6,7 @@ import type { Sessions, SessionsSeen } from '../../source/systems/kit/sessions.t
 import { startRedis } from '../systems/fake-redis.ts';
 import { accessTo, startServer } from '../systems/fake-server.ts';
 
+const engine = { peers: async () => [] };
 const client = 'id=7 addr=127.0.0.1:5512 name=web age=90 idle=4 flags=N db=2 cmd=get user=app\n';
 
 /** A Redis with one client; `clients`: as many as it says. */
@@ -36,7 +37,7 @@ test('a member that hangs and one with too many clients are told of; the others 
   const crowded = await redisWith(5_000);
   const well = await redisWith(1);
   const access = [named('hung', hung), named('crowded', crowded), named('well', well)];
-  const sessions = createSessions({ survey: async () => ({ access, containers: [] }), report: () => null });
+  const sessions = createSessions({ survey: async () => ({ access, containers: [], engine }), report: () => null });
   onTestFinished(sessions.watch());
   const { rows, unread } = await until(sessions, () => true);
   expect(rows).toMatchObject([{ member: 'well', id: '7', client: '127.0.0.1', query: 'get', leads: false }]);
@@ -48,7 +49,7 @@ test('a member that hangs and one with too many clients are told of; the others 
 
 test('when nobody looks nobody is asked, and no connection is left', async () => {
   const redis = await redisWith(1);
-  const survey = async () => ({ access: [named('redis1', redis)], containers: [] });
+  const survey = async () => ({ access: [named('redis1', redis)], containers: [], engine });
   const sessions = createSessions({ survey, report: () => null });
   const leave = sessions.watch();
   await until(sessions, ({ rows }) => rows.length === 1);

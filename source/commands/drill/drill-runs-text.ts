@@ -1,7 +1,7 @@
 import * as format from '../../base/format.ts';
 import { figureNames, type Repeated, worst } from '../../drills/repeat.ts';
 import { compare } from '../../drills/report/compare.ts';
-import { seconds } from '../../drills/words.ts';
+import { median, seconds } from '../../drills/words.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { type Colour, cell, finish, heading, right, type TextOptions, table } from '../../text/plain-table.ts';
 import { named, verdictLine } from './drill-text.ts';
@@ -30,7 +30,21 @@ export function repeatText({ drill, runs, summary }: Repeated, options: TextOpti
       opts,
     ),
   ]);
-  return finish([head, ...systems], opts);
+  const apps = [
+    ...Map.groupBy(
+      runs.flatMap((run) => run.apps ?? []),
+      ({ app }) => app,
+    ),
+  ].map(([app, of]) => {
+    const outages = of.flatMap(({ outageMs }) => outageMs ?? []);
+    const spread = `out for ${seconds(Math.min(...outages))} to ${seconds(Math.max(...outages))}, median ${seconds(median(outages))}`;
+    return named(
+      'app',
+      `${app}: back in ${outages.length} of ${of.length}${outages.length > 0 ? `, ${spread}` : ''}`,
+      opts,
+    );
+  });
+  return finish([head, ...apps, ...systems], opts);
 }
 
 const colours: Readonly<Record<DrillVerdict, Colour | undefined>> = {
@@ -60,12 +74,18 @@ export function historyText(
     }),
     ...said,
   ];
-  const lines = reports.flatMap(({ startedAt, verdict, systems, target, why }) => {
+  const lines = reports.flatMap(({ startedAt, verdict, systems, apps = [], target, why }) => {
     const when = cell(startedAt.slice(0, 19).replace('T', ' '));
     const ended = cell(verdict.replace('-', ' '), colours[verdict]);
     const note = cell(verdict === 'passed' ? '' : why, 'yellow');
     if (systems.length === 0) return [[when, ended, cell(target), ...figuresOf(null), note]];
-    return systems.map((result) => [when, ended, cell(result.system), ...figuresOf(result), note]);
+    return [
+      ...systems.map((result) => [when, ended, cell(result.system), ...figuresOf(result), note]),
+      ...apps.map(({ app, backMs, outageMs }) => {
+        const figures = [backMs === null ? 'never' : seconds(backMs), seconds(outageMs), format.none];
+        return [when, ended, cell('app'), ...figures.map((text) => right(text)), cell(app)];
+      }),
+    ];
   });
   const titles = ['STARTED (UTC)', 'VERDICT', 'SYSTEM', right('WRITABLE'), right('OUTAGE'), right('LOST'), 'WHY'];
   return finish([head, table(titles, lines, opts)], opts);

@@ -1,5 +1,5 @@
 import * as format from '../../base/format.ts';
-import { cureOf } from '../../drills/app/judge.ts';
+import { cureWords } from '../../drills/app/judge.ts';
 import { limit, seconds, span } from '../../drills/words.ts';
 import type { DrillReport, DrillVerdict, SystemResult } from '../../systems/kit/drills/types.ts';
 import {
@@ -32,6 +32,7 @@ export function drillText(report: DrillReport, options: TextOptions): string {
   const blocks = [
     headLines(report, opts),
     ...(report.apps === undefined ? [] : [appLines(report.apps, opts)]),
+    ...(report.cures === undefined ? [] : [cureWords(report).flatMap((text) => named('mend', text, opts))]),
     ...report.systems.map((result, index) => systemLines(result, index === 0, opts)),
     ...(report.timeline.length === 0 ? [] : [eventLines(report, opts)]),
   ];
@@ -73,7 +74,7 @@ function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): st
     '',
   ];
   const rows = apps.map(({ app, requests, failed, slowestMs, outageMs, backMs, ownMs }) => [
-    cell(app),
+    cell(format.clip(app, Math.max(20, opts.width - 60))),
     right(format.count(requests)),
     right(format.count(failed)),
     right(seconds(slowestMs)),
@@ -82,8 +83,7 @@ function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): st
     right(seconds(ownMs)),
     cell(''),
   ]);
-  const cures = [...new Set(apps.flatMap((app) => cureOf(app) ?? []))];
-  return [...table(titles, rows, opts), ...cures.flatMap((text) => named('mend', text, opts))];
+  return table(titles, rows, opts);
 }
 
 function systemLines(result: SystemResult, first: boolean, opts: TextOptions): string[] {

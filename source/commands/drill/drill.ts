@@ -44,7 +44,8 @@ export function drillList(json: boolean): string {
 export async function runDrills(options: DrillOptions): Promise<Outcome> {
   const { flags, drilling, watch, stdout, stderr, signal } = options;
   const seen = await firstSight(watch, signal);
-  const { name, steps, untilFailed, apps = appsOf(flags) } = await programOf(options, seen);
+  const { name, steps, untilFailed, apps: filed = [] } = await programOf(options, seen);
+  const apps = [...filed, ...appsOf(flags)];
   const runs: DrillReport[] = [];
   const broken: string[] = [];
   let asked = false;
@@ -92,12 +93,21 @@ function heldTo(limits: LimitsBySystem, report: DrillReport): DrillReport {
   return { ...report, verdict: 'failed', why: [...broken.map((text) => `${text}.`), report.why].join(' ') };
 }
 
-const appsOf = ({ app, appCommand }: Flags): readonly App[] => [
-  ...appsIn(app, (what) => {
+function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
+  const fail = (what: string): never => {
     throw new StackError('usage', `--app: ${what}`);
-  }),
-  ...(appCommand === undefined ? [] : [{ command: appCommand }]),
-];
+  };
+  const named = appHeader.map((line) => /^([^:]+):\s*(.*)$/s.exec(line)?.slice(1) ?? fail("a header is 'Name: value'"));
+  const headers = named.length === 0 ? undefined : Object.fromEntries(named);
+  const how = { method: flags.appMethod, headers, body: flags.appBody, status: flags.appStatus, text: flags.appText };
+  if (app.length === 0 && Object.values(how).some((value) => value !== undefined)) {
+    fail('a method, header, body, status or text needs the URL that it is for');
+  }
+  return appsIn(
+    [...app.map((url) => ({ url, ...how })), ...(appCommand === undefined ? [] : [{ command: appCommand }])],
+    fail,
+  );
+}
 
 type Program = {
   readonly name: string;

@@ -9,6 +9,8 @@ import { askApp } from './app.ts';
 
 /** Where applications say by habit whether they are well; else it is their front page. */
 const paths = ['/health', '/healthz', '/'];
+/** Many answer 200 as long as they run, and say in the body whether their databases do. */
+const wellWords = ['ok', 'UP', 'pass', 'healthy'].map((word) => `"status":"${word}"`);
 const deadlineMs = 1_000;
 
 /** Applications that nobody has named: ports that clients of the members publish, and that answer a GET. */
@@ -38,7 +40,12 @@ const withBrackets = (host: string): string => (host.includes(':') ? `[${host}]`
 async function answering(origin: string): Promise<App | null> {
   for (const path of paths) {
     const app = { url: `${origin}${path}`, found: true } as const;
-    if ((await askApp(app, deadlineMs)) === null) return app;
+    let body = '';
+    const why = await askApp(app, deadlineMs, (said) => {
+      body = said;
+    });
+    const text = wellWords.find((words) => body.includes(words));
+    if (why === null) return text === undefined ? app : { ...app, text };
   }
   return null;
 }

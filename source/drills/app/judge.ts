@@ -19,11 +19,6 @@ export function appWords({ app, outageMs, backMs, ownMs, why }: AppResult): stri
   return `${app} answered again after ${seconds(backMs)}${own}.`;
 }
 
-/** So late after its databases it is the application that has to be mended. */
-const lateMs = 2_000;
-
-/** What is known to help one that comes back late, or never; null: there is nothing to mend. */
-export const cureOf = ({ backMs, ownMs }: AppResult): string | null =>
-  backMs !== null && (ownMs ?? 0) < lateMs
-    ? null
-    : 'Clients that hold on to who led: have the pool drop a connection that fails, look for the one that takes writes (libpq target_session_attrs=read-write, JDBC targetServerType=primary, Redis by Sentinel), and notice a dead one (connect_timeout, tcp_user_timeout, keepalives). PostgreSQL manual, "libpq-connect"; jdbc.postgresql.org; redis.io, "Sentinel clients".';
+/** Each cure with its source. */
+export const cureWords = ({ cures = [] }: DrillReport): readonly string[] =>
+  cures.map(({ text, source }) => `${text} See ${source}`);

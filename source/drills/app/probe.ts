@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { App } from '../../base/app.ts';
 import type { AppResult } from '../../systems/kit/drills/types.ts';
+import { median } from '../words.ts';
 import { type AskApp, askApp, nameOf } from './app.ts';
 
 /** Ten times a second, whatever became of those before. */
@@ -73,8 +74,10 @@ export function appResult(
   });
   const end = all.at(-1)?.endedAt ?? injectedAt;
   const isBack = good.length > 0 && end - (good.at(-1)?.endedAt ?? 0) < lateMs;
-  const backAt = gaps.findLast(({ ms }) => ms > lateMs)?.endedAt ?? null;
   const took = good.map((one) => one.endedAt - one.at);
+  // Between two answers of a slow command there is always the time that it takes.
+  const usualMs = median(took) ?? 0;
+  const backAt = gaps.findLast(({ ms }) => ms > lateMs + usualMs)?.endedAt ?? null;
   const round = (ms: number): number => Math.round(ms);
   return {
     app: name,

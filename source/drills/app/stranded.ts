@@ -1,31 +1,44 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
-import type { Engine } from '../../engine/types.ts';
-import { strandedClients } from '../../monitor/stranded.ts';
-import { strandedWords } from '../../stack/stranded.ts';
+import type { Access, Engine } from '../../engine/types.ts';
+import { createHolding } from '../../monitor/clients/holding.ts';
+import { strandedKey, strandedWords } from '../../stack/stranded.ts';
+import { systemNames } from '../../systems/by-system.ts';
 import type { DrillReport, Seen } from '../../systems/kit/drills/types.ts';
+import type { System } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
 
 /** Who just tries one member after the other has found the right one by then. */
-const graceMs = 3_000;
+const graceMs = 2_500;
+
+type Means = {
+  readonly engine: Engine;
+  readonly survey: () => Promise<readonly Access[]>;
+  /** Those of before the fault. */
+  readonly ways: readonly Access[];
+  readonly note: (source: string, text: string) => void;
+};
 
 /** The report with the clients that still hold on to who led before; what can't be looked at is noted. */
 export async function withStranded(
   report: DrillReport,
   after: Seen | null,
-  { engine, note }: { readonly engine: Engine; readonly note: (source: string, text: string) => void },
+  { engine, survey, ways, note }: Means,
 ): Promise<DrillReport> {
-  const moved = report.systems.flatMap(({ system, leaderBefore: from, leaderAfter: to }) =>
-    from === null || to === null || from === to ? [] : [{ system, from, to }],
-  );
+  const moved = report.systems.flatMap(({ system: measured, leaderBefore: from, leaderAfter: to }) => {
+    const system = systemNames.find((name) => name === measured && (systems[name] as System).hasMoved !== undefined);
+    return system === undefined || from === null || to === null || from === to ? [] : [{ system, from, to, ways }];
+  });
   if (after === null || moved.length === 0) return report;
   try {
-    const look = async () => strandedClients(moved, after.snapshot, await engine.list(), engine);
-    const first = await look();
+    const holding = createHolding();
+    const ground = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
+    const first = (await holding.stranded(moved, ground)).map(strandedKey);
     if (first.length === 0) return report;
     await sleep(graceMs);
-    const names = first.map(({ client }) => client);
-    const stranded = (await look()).filter(({ client }) => names.includes(client));
-    if (stranded.length === 0) return report;
+    const still = (await holding.stranded(moved, ground)).filter((one) => first.includes(strandedKey(one)));
+    if (still.length === 0) return report;
+    const stranded = await holding.withWrites(still, ground);
     return { ...report, stranded, why: `${report.why} ${strandedWords(stranded).join('. ')}.` };
   } catch (error) {
     note('paws-top', `whom clients are connected to is not known: ${toProblem(error).message}`);

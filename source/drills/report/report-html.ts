@@ -1,6 +1,6 @@
 import { count, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { cureOf } from '../app/judge.ts';
+import { cureWords } from '../app/judge.ts';
 import { takerOf } from '../measured.ts';
 import { worst } from '../repeat.ts';
 import { seconds } from '../words.ts';
@@ -87,8 +87,7 @@ function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
     return `<tr><th scope="row">${escaped(one.app)}</th>${[...figures, back, seconds(one.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
   });
   const titles = ['requests', 'failed', 'slowest', 'outage', 'back after', 'of that its own'];
-  const cures = [...new Set(apps.flatMap((app) => cureOf(app) ?? []))];
-  return `<section class="system"><${heading}>Applications</${heading}><table><thead><tr><th></th>${titles.map((title) => `<th class="n">${title}</th>`).join('')}</tr></thead><tbody>${rows.join('')}</tbody></table>${cures.map((text) => `<p class="does">${escaped(text)}</p>`).join('')}</section>`;
+  return `<section class="system"><${heading}>Applications</${heading}><table><thead><tr><th></th>${titles.map((title) => `<th class="n">${title}</th>`).join('')}</tr></thead><tbody>${rows.join('')}</tbody></table></section>`;
 }
 
 function run(report: DrillReport, heading: 'h2' | 'h3'): string {
@@ -112,5 +111,10 @@ ${figureTables(result)}
     events.length === 0
       ? ''
       : `<section class="events"><${heading}>What happened <small>${plural(events.length, 'event')}, seconds from the injection</small></${heading}><table><tbody>${events.join('')}</tbody></table></section>`;
-  return `${appsTable(report, heading)}${sections.join('\n')}${happened}`;
+  const cures = cureWords(report).map((text) => `<p class="does">${escaped(text)}</p>`);
+  const mend =
+    cures.length === 0
+      ? ''
+      : `<section class="system"><${heading}>What helps its clients</${heading}>${cures.join('')}</section>`;
+  return `${appsTable(report, heading)}${mend}${sections.join('\n')}${happened}`;
 }

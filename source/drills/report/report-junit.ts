@@ -1,6 +1,7 @@
 import { plain } from '../../base/format.ts';
+import { strandedWords } from '../../stack/stranded.ts';
 import type { DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
-import { appWords } from '../app/judge.ts';
+import { appWords, cureWords } from '../app/judge.ts';
 import { limit, seconds, span } from '../words.ts';
 import { escaped } from './markup.ts';
 
@@ -80,6 +81,8 @@ function casesOf(report: DrillReport): Case[] {
       out: [`${requests} requests, ${failed} failed; outage ${seconds(outageMs)}, of that its own ${seconds(ownMs)}`],
     });
   }
+  const clients = [...strandedWords(report.stranded ?? []), ...cureWords(report)];
+  if (clients.length > 0) cases.push({ name: 'clients', took: null, outcome: null, said: '', out: clients });
   if (report.injectedAt !== null || !report.healed)
     cases.push({
       name: 'healed',

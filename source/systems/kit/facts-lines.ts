@@ -1,10 +1,12 @@
+import { StackError } from '../../base/errors.ts';
 import { plain } from '../../base/format.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
 import { masker } from '../../engine/compose/masker.ts';
 import { outputOf } from '../../engine/demux.ts';
-import type { ContainerDetails, Engine } from '../../engine/types.ts';
+import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
 import type { PatroniRow, RedisRow } from '../../stack/report.ts';
 import type { Unread } from './facts-unread.ts';
+import type { MemberLog } from './sessions.ts';
 
 /** Of a Redis replica that copies its master again and again each time takes some thirty. */
 const linesEach = 120;
@@ -88,10 +90,16 @@ async function linesOf(
   return Object.fromEntries(read);
 }
 
+/** A part of a container's log, or the beginning of that. @throws StackError */
+export async function logText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
+  const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(linesDeadlineMs));
+  return (framed ? outputOf(stream, mostBytes) : textOf(stream)).catch((cause: unknown) => {
+    throw new StackError('closed', 'its log broke off', { cause });
+  });
+}
+
 async function tail(engine: Engine, details: ContainerDetails): Promise<readonly string[]> {
-  const signal = AbortSignal.timeout(linesDeadlineMs);
-  const { stream, framed } = await engine.logs(details.container.id, { tail: linesEach }, signal);
-  const text = framed ? await outputOf(stream, mostBytes) : await textOf(stream);
+  const text = await logText({ engine, id: details.container.id }, { tail: linesEach });
   const mask = masker(details.env);
   return text
     .split(/\r?\n/)
@@ -101,6 +109,11 @@ async function tail(engine: Engine, details: ContainerDetails): Promise<readonly
 
 async function textOf(stream: AsyncIterable<Uint8Array>): Promise<string> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of stream) chunks.push(chunk);
+  let length = 0;
+  for await (const chunk of stream) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length >= mostBytes) break;
+  }
   return Buffer.concat(chunks).subarray(0, mostBytes).toString();
 }

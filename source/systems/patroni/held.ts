@@ -1,28 +1,46 @@
-import { bytes, elapsed, plain, plural } from '../../base/format.ts';
-import type { PostgresClaim } from '../../base/usage.ts';
+import { bytes, elapsed, list, plain, plural } from '../../base/format.ts';
+import type { Caller, Holder, PostgresClaim } from '../../base/usage.ts';
 
 type Held = NonNullable<PostgresClaim['held']>;
 export type HeldUp = { readonly text: string; readonly mend?: string };
 
 /**
  * What holds a database's clients up, or will, though it accepts writes; each text ends a sentence that begins with the member.
- * `others`: slots that are no member's, whose absence is told by itself.
+ * `others`: slots that are no member's, whose absence is told by itself. `containers`: their names by address.
  */
 export function heldUp(
-  { held, maxConnections, slots = [] }: PostgresClaim,
+  { held, connections, maxConnections, slots = [] }: PostgresClaim,
   others: readonly string[],
+  containers: Readonly<Record<string, string>> = {},
 ): readonly HeldUp[] {
-  const { locks, full } = held ?? {};
+  const { locks, full, crowded, old } = held ?? {};
+  const nameOf = ({ application, address = '' }: Caller): string =>
+    plain(containers[address] ?? (application || address));
+  const who = (by: Holder): string => (nameOf(by) === '' ? `pid ${by.pid}` : `${nameOf(by)} (pid ${by.pid})`);
+  const most = (crowded?.by ?? [])
+    .filter((one, index) => index === 0 || one.connections >= connections / 10)
+    .map((one) => `${nameOf(one) || 'a client in its container'} has ${one.connections}`);
+  const used = full
+    ? `takes no new clients: its ${maxConnections} connections are used, or kept for superusers`
+    : `is running out of connections: ${connections} of ${crowded?.of} are used`;
   return [
-    ...(locks === undefined ? [] : [{ text: lockedText(locks), mend: unlocking(locks) }]),
-    ...(full === true
+    ...(locks === undefined ? [] : [{ text: lockedText(locks, who), mend: ending(locks.by) }]),
+    ...(full || crowded
       ? [
           {
-            text: `takes no new clients: its ${maxConnections} connections are used, or kept for superusers`,
+            text: most.length === 0 ? used : `${used}; ${list(most)}`,
             mend: 'End sessions that are idle, or raise max_connections (patronictl edit-config --pg max_connections=…) and restart',
           },
         ]
       : []),
+    ...(old === undefined
+      ? []
+      : [
+          {
+            text: `cannot vacuum what has changed for ${elapsed(old.ms)}: so old is a transaction of ${who(old)}`,
+            mend: ending(old),
+          },
+        ]),
     ...slots.filter(({ name }) => others.includes(name)).map((slot) => ({ text: slotText(slot) })),
   ];
 }
@@ -33,14 +51,13 @@ function slotText({ name, bytes: kept, limitBytes }: NonNullable<PostgresClaim['
   return `keeps ${bytes(kept)} of WAL for the slot ${plain(name)}, which nobody reads, ${then}`;
 }
 
-function lockedText({ sessions, ms, by }: NonNullable<Held['locks']>): string {
+function lockedText({ sessions, ms, by }: NonNullable<Held['locks']>, who: (by: Holder) => string): string {
   const waits = `has ${plural(sessions, 'session')} waiting for a lock, the first for ${elapsed(ms)}`;
   if (by === null) return waits;
-  const who = by.application === '' ? `pid ${by.pid}` : `${plain(by.application)} (pid ${by.pid})`;
-  return `${waits}; in the way is ${who}, ${doing(by.state)} for ${elapsed(by.ms)}`;
+  return `${waits}; in the way is ${who(by)}, ${doing(by.state)} for ${elapsed(by.ms)}`;
 }
 
-const unlocking = ({ by }: NonNullable<Held['locks']>): string =>
+const ending = (by: Holder | null): string =>
   by === null
     ? 'See who waits for whom: select pid, pg_blocking_pids(pid), query from pg_stat_activity'
     : `Have its client end the transaction, or end the session: select pg_terminate_backend(${by.pid})`;

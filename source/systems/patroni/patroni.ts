@@ -38,7 +38,8 @@ export const patroni: System<Patroni> = {
     patroni: async () => (await import('./ask/probe.ts')).openPatroniProbe,
     postgres: async () => (await import('./ask/postgres.ts')).openPostgresProbe,
   },
-  sessions: async () => (await import('./ask/sessions.ts')).openSessionsProbe,
+  clients: async () => (await import('./clients/clients.ts')).clients,
+  hasMoved: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
   keep: async (tell, attend) => (await import('./ask/keep-patroni-keys.ts')).keepPatroniKeys(tell, attend),
   clock: async (ways, tell) => (await import('./ask/watch-leader-key.ts')).watchLeaderKey(ways, tell),
   // Each has a copy of the keys in etcd (patroni/dcs/etcd3.py, KVCache).

@@ -90,7 +90,8 @@ export function assessPatroni(
     ...nodes.flatMap((node, index) => conditionReasons(node, members[index], leader, report.timeline)),
     ...nodes.flatMap((node, index) => {
       const subject = named(node.name, spoken(members[index]?.role ?? null));
-      const held = node.database.claim === null ? [] : heldUp(node.database.claim, settings?.slots ?? []);
+      const held =
+        node.database.claim === null ? [] : heldUp(node.database.claim, settings?.slots ?? [], snapshot.clients);
       return held.map(({ text, ...mend }) => ({ ...because('degraded', node.name, `${subject} ${text}`), ...mend }));
     }),
   ];

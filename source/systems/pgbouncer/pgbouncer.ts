@@ -18,6 +18,7 @@ export const pgbouncer: System<Pgbouncer> = {
   pane: pgbouncerPane,
   status: async () => (await import('./status.ts')).status,
   probes: { pgbouncer: async () => (await import('./probe.ts')).openPgbouncerProbe },
+  clients: async () => (await import('./clients.ts')).clients,
   writes: {
     through: 'patroni',
     ways: async (proxies, direct) => (await import('./through.ts')).waysThrough(proxies, direct),

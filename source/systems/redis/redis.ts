@@ -28,7 +28,8 @@ export const redis: System<Redis> = {
   pane: redisPane,
   hearsay: redisHearsay,
   probes: { redis: async () => (await import('./ask/probe.ts')).openRedisProbe },
-  sessions: async () => (await import('./ask/sessions.ts')).openRedisSessionsProbe,
+  clients: async () => (await import('./clients/clients.ts')).clients,
+  hasMoved: (snapshot) => (snapshot.redis ?? []).some(({ reading }) => reading.value?.replicationIds?.length === 2),
   // It is the Sentinels who notice and elect.
   clock: async (ways, tell) => (await import('./sentinel/watch.ts')).watchSentinels(ways, tell),
   // Who is master follows from what the Sentinels say too.

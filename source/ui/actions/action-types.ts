@@ -1,6 +1,6 @@
 import type { Action, Preview, Target } from '../../systems/kit/types.ts';
 
-/** What actions, connection strings, the doctor and sessions put over the overview. */
+/** What actions, connection strings and the doctor put over the overview. */
 export type ActionLayer =
   /** What can be done to the selection, or to which profile one can change. */
   | {
@@ -28,9 +28,7 @@ export type ActionLayer =
   | { readonly kind: 'action-progress'; readonly top: number | null; readonly from: ActionDialog | null }
   /** `looking`: what there is to connect to is still being looked at. */
   | { readonly kind: 'connections'; readonly index: number; readonly said: string | null; readonly looking: boolean }
-  | { readonly kind: 'doctor'; readonly top: number; readonly filter: string }
-  /** `session`: the key of the selected one; null: the first. */
-  | { readonly kind: 'sessions'; readonly session: string | null; readonly filter: string };
+  | { readonly kind: 'doctor'; readonly top: number; readonly filter: string };
 
 /** Asks before an action is run, or says why it can't be. */
 export type ActionDialog = {
@@ -68,8 +66,8 @@ export type Offer = {
 
 /** What keys that change the stack, or leave the screen for a console, ask for. */
 export type ActionIntent =
-  /** Marks a row, or unmarks it; opens what can be done to the selection, profiles, connection strings (copies one), the doctor, sessions. */
-  | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' | 'sessions' }
+  /** Marks a row, or unmarks it; opens what can be done to the selection, profiles, connection strings (copies one), the doctor. */
+  | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
   /** One action on the selection, or on these; of several ids the first that can be done. `input`: what it would ask for. */
   | {
       readonly ui: 'act';

@@ -1,9 +1,9 @@
 import { count } from '../../base/format.ts';
-import { appWords } from '../../drills/app/judge.ts';
+import { appWords, cureWords } from '../../drills/app/judge.ts';
 import { limit, span as range, seconds } from '../../drills/words.ts';
 import type { AppResult, DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { type Span, type Spans, span } from '../../text/spans.ts';
+import { hung, type Span, type Spans, span } from '../../text/spans.ts';
 import { clean, fill, wrap } from '../../text/text.ts';
 import { verdictMarks } from '../frame/doing.ts';
 
@@ -13,7 +13,7 @@ export function verdictLines(report: DrillReport, columns: number): readonly Spa
   const word = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
   return [
     [verdictMarks[verdict], span(` ${word}`, 'strong'), span(` · ${clean(`${fault} of ${target}`)}`)],
-    ...wrap(clean(why), columns - 2).map((line) => [span(`  ${line}`)]),
+    ...wrap(clean(why, 2_000), columns - 2).map((line) => [span(`  ${line}`)]),
     ...(healed || verdict === 'not-run'
       ? []
       : [[span('✖', 'bad'), span(' not everything is healed: H heals', 'strong')]]),
@@ -21,8 +21,8 @@ export function verdictLines(report: DrillReport, columns: number): readonly Spa
 }
 
 /** What was measured of each system, in sentences. */
-export const resultLines = ({ systems, apps = [], why }: DrillReport, columns: number): readonly Spans[] => [
-  ...apps.flatMap((app, index) =>
+export const resultLines = (report: DrillReport, columns: number): readonly Spans[] => [
+  ...(report.apps ?? []).flatMap((app, index) =>
     wrap(clean(appFacts(app)), columns - nameColumns - 2).map(
       (line, part): Spans => [
         span(fill(index + part === 0 ? 'App' : '', nameColumns), 'strong'),
@@ -31,8 +31,8 @@ export const resultLines = ({ systems, apps = [], why }: DrillReport, columns: n
       ],
     ),
   ),
-  ...systems.flatMap((result) =>
-    facts(result, why).flatMap(({ mark, text, strong }, index) =>
+  ...report.systems.flatMap((result) =>
+    facts(result, report.why).flatMap(({ mark, text, strong }, index) =>
       wrap(clean(text), columns - nameColumns - 2).map(
         (line, part): Spans => [
           span(fill(index + part === 0 ? systemTitle(result.system) : '', nameColumns), 'strong'),
@@ -41,6 +41,9 @@ export const resultLines = ({ systems, apps = [], why }: DrillReport, columns: n
         ],
       ),
     ),
+  ),
+  ...cureWords(report).flatMap((text, index) =>
+    hung([span(fill(index === 0 ? 'Mend' : '', nameColumns), 'strong'), neutral, span(' ')], text, columns),
   ),
 ];
 const nameColumns = 9;

@@ -12,7 +12,7 @@ import { closeTop, type Shown, type UiState } from '../layers.ts';
 import { overview } from '../overview/overview.ts';
 import { helpScreen } from '../palette/help.ts';
 import { paletteMenu, sortMenu } from '../palette/menu.ts';
-import { sessionsScreen } from '../sessions/sessions.ts';
+import { sessionScreen, sessionsScreen } from '../sessions/sessions.ts';
 import { dialogLines } from './dialogs.ts';
 import type { Menu } from './menu.ts';
 import type { Body, Drawn, Model } from './screen.ts';
@@ -22,7 +22,7 @@ export function bodyOf(model: Model, body: Body): Drawn {
   const top = model.state.layers.at(-1);
   const below = closeTop(model.state);
   const room = body.lines - 2;
-  /** In place of a log that nothing is loaded for. */
+  /** What it lies over; also in place of a log that nothing is loaded for. */
   const beneath = () => bodyOf({ ...model, state: below }, body);
   /** What asks something lies over the bottom of what it was opened on, of which the mouse then means nothing. */
   const over = (
@@ -53,6 +53,8 @@ export function bodyOf(model: Model, body: Body): Drawn {
       return doctorScreen(top, model, body);
     case 'sessions':
       return sessionsScreen(top, model, body);
+    case 'session':
+      return sessionScreen(top, model, body);
     case 'actions': {
       const offers = offersIn(top, model);
       const menu = actionsMenu(top, offers, model, Math.min(room, mostMenu));
@@ -90,7 +92,7 @@ export function bodyOf(model: Model, body: Body): Drawn {
         top.kind === 'connections'
           ? connectionsMenu(top, model, room)
           : top.kind === 'sort'
-            ? sortMenu(top, model, room)
+            ? sortMenu(top, beneath().shown.sortable, model, room)
             : model.logs?.menu(top, model, room);
       return menu === undefined ? beneath() : over(below, menu.lines, { lines: menu.choices }, menu.choiceAt);
     }

@@ -18,7 +18,8 @@ export function helpScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>, m
   const live = scopesOf({ ...model.state, layers: layers.filter(({ kind }) => kind !== 'help') });
   const elsewhen = model.state.past !== null || model.state.replay;
   // Who asks over a log or the drills, or in the past, wants those keys, and not to search for them.
-  const first = live.find((scope) => scope === 'log' || scope === 'drill' || (scope === 'past' && elsewhen)) ?? null;
+  const first =
+    live.find((scope) => ['log', 'drill', 'sessions'].includes(scope) || (scope === 'past' && elsewhen)) ?? null;
   const { columns } = insideOf(frameFor(model), body.columns, body.lines);
   const told = (what: string, text: string): readonly Spans[] =>
     hung([span('  '), span(fill(what, 16), 'strong')], text, columns);

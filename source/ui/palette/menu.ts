@@ -9,10 +9,10 @@ import { everyDeed } from '../actions/action-offers.ts';
 import { everybody } from '../detail/subject.ts';
 import { type Menu, menuOf } from '../frame/menu.ts';
 import type { Model } from '../frame/screen.ts';
-import { closeTop, type Layer, type Shown } from '../layers.ts';
+import { closeTop, type Layer, type Shown, sortedIn } from '../layers.ts';
 import { logOf } from '../logs/state-logs.ts';
-import { contentOf, sortableOf } from '../overview/overview.ts';
 import { leadsNowhere, paneOf } from '../overview/panes.ts';
+import { listings } from '../sessions/listings.ts';
 import { isEnabled, isOffered } from '../state-keys.ts';
 
 /** What the palette offers: a key's intent, or an action on somebody. */
@@ -77,15 +77,20 @@ export function paletteMenu(
   return { ...menu, commands: choices.map(({ intent }) => intent) };
 }
 
-export function sortMenu(layer: Extract<Layer, { kind: 'sort' }>, model: Model, room: number): Menu {
-  const { state, view } = model;
-  const columns = view === null ? [] : sortableOf(contentOf(paneOf(state.pane), model, view));
-  const current = state.sorts[state.pane];
+export function sortMenu(
+  layer: Extract<Layer, { kind: 'sort' }>,
+  columns: Shown['sortable'],
+  model: Model,
+  room: number,
+): Menu {
+  const { state } = model;
+  const list = state.layers.find((below) => below.kind === 'sessions');
+  const current = state.sorts[sortedIn(state)];
   const rows = columns.map((each): [Spans, Spans] => {
     const next = sortAfter(each, current).descending ? 'descending ↓' : 'ascending ↑';
     const now = current?.column === each.column ? [span(current.descending ? 'now ↓' : 'now ↑', 'faint')] : [];
     return [[span(fill(each.title, 14)), span(next, 'faint')], now];
   });
-  const title = [span('Sort ', 'strong'), span(`${paneOf(state.pane).title} by`)];
+  const title = [span('Sort ', 'strong'), span(`${(list ? listings[list.view] : paneOf(state.pane)).title} by`)];
   return menuOf(title, rows, layer.index, model, room, 'nothing to sort');
 }

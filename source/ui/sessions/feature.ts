@@ -1,46 +1,155 @@
+import { toProblem } from '../../base/errors.ts';
 import type { Intent } from '../../keys/types.ts';
+import type { SessionsSeen, SessionView } from '../../systems/kit/sessions.ts';
+import { noted } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { layered, type UiState } from '../layers.ts';
+import { layered, replaceTop, type UiState } from '../layers.ts';
 
-const isOpen = ({ layers }: UiState): boolean => layers.some(({ kind }) => kind === 'sessions');
+export const views: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
+const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
 
-/** Sessions of all databases, asked for only while they are in sight, also behind the question whether one is to end. */
+/** `session`: the key of the selected row; null: the first. */
+export type ListLayer = {
+  readonly kind: 'sessions';
+  readonly view: SessionView;
+  readonly only: (typeof subsets)[number];
+  readonly session: string | null;
+  readonly filter: string;
+};
+
+/** One row as it was when it was opened, with what has been asked about it since. */
+export type RowLayer = {
+  readonly kind: 'session';
+  readonly view: SessionView;
+  readonly seen: SessionsSeen;
+  readonly key: string;
+  readonly more: { readonly query?: string; readonly plan?: string };
+  readonly top: number;
+};
+
+export type SessionIntent =
+  | { readonly ui: 'sessions' | 'session-open' | 'session-only' | 'session-explain' }
+  | { readonly ui: 'session-view'; readonly by: 1 | -1 };
+
+const listOf = ({ layers }: UiState): ListLayer | undefined => layers.find((layer) => layer.kind === 'sessions');
+const there = ({ sessions }: UiState): boolean => sessions;
+const isListed = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'sessions';
+const after = <T>(all: readonly T[], one: T, by: number): T => all.at((all.indexOf(one) + by) % all.length) ?? one;
+
+function changed(state: UiState, change: (layer: ListLayer) => Partial<ListLayer>): UiState {
+  const top = state.layers.at(-1);
+  return top?.kind === 'sessions' ? replaceTop(state, { ...top, ...change(top) }) : state;
+}
+
+/** What clients do in all databases, asked for only while it is in sight, also behind the question whether a session is to end. */
 export const sessionsFeature: Feature = {
   keys: {
     sessions: {
-      there: ({ sessions }) => sessions,
-      reduce: (state) => layered(state, { kind: 'sessions', session: null, filter: '' }),
+      there,
+      reduce: (state) => layered(state, { kind: 'sessions', view: 'sessions', only: 'all', session: null, filter: '' }),
     },
+    'session-view': {
+      there,
+      enabled: isListed,
+      reduce: (state, { by }) =>
+        changed({ ...state, holding: false }, ({ view }) => ({
+          view: after(views, view, by),
+          session: null,
+          filter: '',
+        })),
+    },
+    'session-only': {
+      there,
+      enabled: (state) => isListed(state) && listOf(state)?.view === 'sessions',
+      reduce: (state) => changed(state, ({ only }) => ({ only: after(subsets, only, 1) })),
+    },
+    'session-open': { there, enabled: isListed },
+    'session-explain': { there, enabled: (state) => listOf(state)?.view === 'sessions' },
   },
-  hands: ({ means: { sessions }, view, shown, state, redraw }) => {
-    let leave: (() => void) | null = null;
+  scopes: {
+    sessions: (_, { typing }) => (typing ? ['text', 'list', 'global'] : ['sessions', 'list', 'global']),
+    session: () => ['sessions', 'list', 'global'],
+  },
+  hands: ({ means: { sessions, actions }, view, shown, state, change, redraw }) => {
+    let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
+
+    /** The row that is open, else the selected one. */
+    function meant(): RowLayer | null {
+      const top = state().layers.at(-1);
+      if (top?.kind !== 'sessions') return top?.kind === 'session' ? top : null;
+      const { keys } = shown();
+      const key = keys.find((each) => each === top.session) ?? keys[0];
+      const seen = sessions?.latest.get() ?? null;
+      return key === undefined || seen === null
+        ? null
+        : { kind: 'session', view: top.view, seen, key, more: {}, top: 0 };
+    }
+    const sessionOf = ({ seen, key }: RowLayer) => seen.rows.find((row) => row.key === key);
+
+    function add({ seen, key }: RowLayer, more: RowLayer['more']): void {
+      const layers = state().layers.map((layer) =>
+        layer.kind === 'session' && layer.seen === seen && layer.key === key
+          ? { ...layer, more: { ...layer.more, ...more } }
+          : layer,
+      );
+      change({ ...state(), layers });
+    }
+
+    function open(layer: RowLayer, explains: boolean): void {
+      const row = sessionOf(layer);
+      if (isListed(state())) change(layered(state(), layer));
+      if (row === undefined || sessions === null) return;
+      const why = (error: unknown): string => toProblem(error).message;
+      if (layer.more.query === undefined) {
+        void sessions
+          .whole(row)
+          .catch((error: unknown) => `${row.query}\n… ${why(error)}`)
+          .then((query) => add(layer, { query }));
+      }
+      if (!explains) return;
+      add(layer, { plan: 'asking …' });
+      void sessions
+        .explain(row)
+        .catch((error: unknown) => `none: ${why(error)}`)
+        .then((plan) => add(layer, { plan }));
+    }
+
+    function end(layer: RowLayer): Intent | true {
+      const row = sessionOf(layer);
+      const action = `${row?.system}.end-session`;
+      if (row === undefined || !actions?.list().some(({ id }) => id === action)) {
+        change(noted(state(), 'only a session of a database can be ended', false));
+        return true;
+      }
+      const { system, member, id } = row;
+      const container = view()?.snapshot[system]?.find(({ name }) => name === member)?.container ?? null;
+      return { ui: 'act', actions: [action], on: [{ name: member, system, member, container }], input: id };
+    }
+
+    function follow(now: UiState): void {
+      const wanted = listOf(now)?.view;
+      if (wanted === watched?.view) return;
+      watched?.leave();
+      watched = wanted && sessions ? { view: wanted, leave: sessions.watch(wanted, () => state().holding) } : null;
+    }
+
     return {
       perform({ ui }): Intent | boolean {
-        const top = state().layers.at(-1);
-        if (ui !== 'actions' || top?.kind !== 'sessions') return false;
-        const { keys } = shown();
-        const key = keys.find((each) => each === top.session) ?? keys[0];
-        const picked = sessions?.latest.get()?.rows.find((row) => row.key === key);
-        if (picked === undefined) return true;
-        const { system, member, id } = picked;
-        const container = view()?.snapshot[system]?.find(({ name }) => name === member)?.container ?? null;
-        const target = { name: member, system, member, container };
-        return { ui: 'act', actions: [`${system}.end-session`], on: [target], input: id };
+        if (ui !== 'session-open' && ui !== 'session-explain' && !(ui === 'actions' && isListed(state()))) return false;
+        const layer = meant();
+        if (layer === null) return true;
+        if (ui === 'actions') return end(layer);
+        open(layer, ui === 'session-explain');
+        return true;
       },
-      follow(_, after) {
-        if (isOpen(after)) leave ??= sessions?.watch() ?? null;
-        else {
-          leave?.();
-          leave = null;
-        }
-      },
+      follow: (_, now) => follow(now),
       begin() {
         const unsubscribe = sessions?.latest.subscribe(() => {
-          if (isOpen(state())) redraw();
+          if (listOf(state()) !== undefined) redraw();
         });
         return () => {
           unsubscribe?.();
-          leave?.();
+          watched?.leave();
         };
       },
     };

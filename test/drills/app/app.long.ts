@@ -11,50 +11,50 @@ beforeAll(ensureStack);
 
 const well = '"status":"ok"';
 
-/** Somebody else who asks the same, one request after the other, and prints when he was answered well. */
-const prober = `
-const [url, text] = process.argv.slice(1);
-for (;;) {
-  try {
-    const answer = await fetch(url, { signal: AbortSignal.timeout(1000) });
-    if ((await answer.text()).includes(text)) console.log(Date.now());
-  } catch {}
-  await new Promise((resolve) => setTimeout(resolve, 50));
-}`;
+const kinds = ['patroni-leader-kill', 'patroni-switchover', 'redis-master-kill'];
+const drills = Array.from({ length: Number(process.env.PAWS_DRILLS ?? 3) }, (_, run) => kinds[run % kinds.length]);
 
-test('the outage of an application is what another prober sees, and how much of it was its own', async () => {
-  const { NetworkSettings } = await (await containerOf('backend')).inspect();
-  const port = Object.values(NetworkSettings.Ports).flatMap((bindings) => bindings?.[0]?.HostPort ?? [])[0];
-  const url = `http://127.0.0.1:${port}/health`;
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-app-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, 'survive.yaml');
-  const drills = ['patroni-leader-kill', 'patroni-switchover', 'redis-master-kill'];
-  const steps = drills.map((drill) => `  - { drill: ${drill}, expect: { app: { outage: 30s, failed: 80% } } }\n`);
-  writeFileSync(file, `app: { url: "${url}", text: '${well}' }\nsteps:\n${steps.join('')}`);
+/** curl in a loop, which prints when it was answered well. One that hangs keeps no other waiting. */
+const prober = `while sleep 0.05; do { [[ $(curl -s --noproxy '*' -m 1 "$0") == *"$1"* ]] && date +%s%3N; } & done`;
 
-  const other = spawn(process.execPath, ['--input-type=module', '-e', prober, url, well], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  onTestFinished(() => void other.kill());
-  let seen = '';
-  other.stdout.setEncoding('utf8').on('data', (text: string) => {
-    seen += text;
-  });
-  const { code, stdout } = await startDrill(['--file', file, '--yes', '--json']).finished;
-  expect(code).toBe(0);
-  const times = seen.trim().split('\n').map(Number);
-  for (const { drill, apps, startedAt, endedAt } of JSON.parse(stdout).runs) {
-    const during = times.filter((at) => at >= Date.parse(startedAt) && at <= Date.parse(endedAt));
-    const gap = Math.max(...during.map((at, index) => at - (during[index - 1] ?? at)));
-    const [app] = apps;
-    process.stdout.write(
-      `${drill}: out for ${app.outageMs} ms, by another prober ${gap} ms, its own ${app.ownMs} ms\n`,
-    );
-    expect(app).toMatchObject({ app: url, backMs: expect.any(Number) });
-    within(Math.abs(app.outageMs - gap), 200);
-  }
-}, 240_000);
+test(
+  'the outage of an application is what another prober sees, and how much of it was its own',
+  async () => {
+    const { NetworkSettings } = await (await containerOf('backend')).inspect();
+    const port = Object.values(NetworkSettings.Ports).flatMap((bindings) => bindings?.[0]?.HostPort ?? [])[0];
+    const url = `http://127.0.0.1:${port}/health`;
+    const folder = mkdtempSync(join(tmpdir(), 'paws-top-app-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const file = join(folder, 'survive.yaml');
+    const steps = drills.map((drill) => `  - { drill: ${drill}, expect: { app: { outage: 30s, failed: 80% } } }\n`);
+    writeFileSync(file, `app: { url: "${url}", text: '${well}' }\nsteps:\n${steps.join('')}`);
+
+    const other = spawn('bash', ['-c', prober, url, well], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    onTestFinished(() => void other.kill());
+    let seen = '';
+    other.stdout.setEncoding('utf8').on('data', (text: string) => {
+      seen += text;
+    });
+    const { code, stdout } = await startDrill(['--file', file, '--yes', '--json'], drills.length * 75_000).finished;
+    expect(code).toBe(0);
+    const times = seen
+      .trim()
+      .split('\n')
+      .map(Number)
+      .sort((a, b) => a - b);
+    for (const { drill, apps, startedAt, endedAt } of JSON.parse(stdout).runs) {
+      const during = times.filter((at) => at >= Date.parse(startedAt) && at <= Date.parse(endedAt));
+      const gap = Math.max(...during.map((at, index) => at - (during[index - 1] ?? at)));
+      const [app] = apps;
+      process.stdout.write(`${drill}: out for ${app.outageMs} ms, by curl ${gap} ms, its own ${app.ownMs} ms\n`);
+      expect(app).toMatchObject({ app: url, backMs: expect.any(Number) });
+      within(Math.abs(app.outageMs - gap), 200);
+    }
+  },
+  drills.length * 80_000,
+);
 
 test('an application that is not well before is no part of a drill', async () => {
   const { code, report } = await startDrill(['etcd-move-leader', '--app', 'http://127.0.0.1:1/', '--yes', '--json'])

@@ -2,14 +2,17 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type App, appsIn } from '../../../source/base/app.ts';
+import { historyText } from '../../../source/commands/drill/drill-runs-text.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
 import { askApp, nameOf } from '../../../source/drills/app/app.ts';
+import { withCures } from '../../../source/drills/app/cures.ts';
 import { appWords, withApps } from '../../../source/drills/app/judge.ts';
 import { type Answer, appResult } from '../../../source/drills/app/probe.ts';
 import { brokenLimits, limitsOf } from '../../../source/drills/chain-limits.ts';
 import { readYaml } from '../../../source/drills/chain-nodes.ts';
 import { html } from '../../../source/drills/report/report-html.ts';
 import { junit } from '../../../source/drills/report/report-junit.ts';
+import { strandedWords } from '../../../source/stack/stranded.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 const answers = (
@@ -62,6 +65,46 @@ test('what somebody wrote stays text, and secrets are not printed', () => {
   expect(texts[1]).toContain('&lt;i&gt;');
 });
 
+test('names of a million characters, with markup and controls, stay text in every report', () => {
+  const odd = `<b>]]>\u001b[31m\u0000${'x'.repeat(1e6)}`;
+  const names = [nameOf({ url: `http://shop/${odd}` }), nameOf({ command: `echo ${odd}` })];
+  const stranded = [{ client: odd, system: 'patroni', connections: 1, member: 'patroni1', leader: 'patroni2' }];
+  const apps = names.map((app) => ({ ...resultOf(answers([0, 9_000, null])), app }));
+  const report = withApps({ ...patroniLeaderKill, stranded, why: strandedWords(stranded).join() }, apps);
+  for (const text of [html([report]), junit([report])]) {
+    expect(text).toMatch(/echo &lt;b&gt;]]&gt;x+…/);
+    expect(text).toMatch(/&lt;b&gt;]]&gt;x+… still has/);
+    expect(text).not.toMatch(/x{201}|\u001b|\u0000/);
+  }
+  expect(JSON.stringify([report.apps, report.why])).not.toMatch(/x{201}|\\u00/);
+});
+
+test.each([
+  'PGPASSWORD=hush psql -c "select 1"',
+  'psql postgres://app:hush@db/shop',
+  'redis-cli -a hush ping',
+  "curl -u me:hush -H 'Authorization: Bearer hush' http://shop/?token=hush",
+])('a command is named without its password: %s', (command) => {
+  expect(nameOf({ command })).not.toContain('hush');
+});
+
+test('cures fit what was seen, and stand in every report with their sources', async () => {
+  const after = (backAt: number, why: string) =>
+    withCures(
+      withApps(patroniLeaderKill, [resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null]))]),
+    );
+  expect((await after(5_500, 'HTTP 500')).cures).toBeUndefined();
+  expect((await after(9_000, 'HTTP 500')).cures?.map(({ of }) => of)).toEqual(['late']);
+  const hung = await after(9_000, 'no answer within 1 s');
+  const options = { color: false, ascii: false, width: 120 };
+  for (const text of [html([hung]), junit([hung]), drillText(hung, options)]) {
+    expect(text).toMatch(/tcp_user_timeout[\s\S]*libpq-connect\.html/);
+  }
+  expect(historyText(hung.drill, { reports: [hung], notes: [] }, options)).toMatch(
+    / app +8\.0 s +8\.1 s +– +http:\/\/shop/,
+  );
+});
+
 const limitsIn = (text: string) => limitsOf(readYaml(text));
 test('a drill file says what an application is held to', () => {
   const held = limitsIn('app: { outage: 3s, failed: 5% }');
@@ -83,6 +126,9 @@ test.each([
   ['ftp://shop', 'the URL of an app begins with http:// or https://'],
   [{ urll: 'http://shop' }, 'an app has no key "urll"; allowed are url, method, headers, body, status, text, command'],
   [{ status: 200 }, 'an app needs a url or a command'],
+  [{ url: 'http://shop', method: 'GET /' }, 'the method of an app is a word'],
+  [{ url: 'http://shop', headers: { a: 'b\nc' } }, 'a header of an app is a name and one line'],
+  ['http://me:100%@shop', 'is written %25'],
   [7, 'an app is a URL, or has the keys url or command'],
 ])('%j is refused in words', (value, why) => {
   expect(() => appsIn(value, fail)).toThrow(why);

@@ -11,7 +11,7 @@ async function application(...well: readonly string[]) {
   const asked: string[] = [];
   const server = createServer(({ method, url }, answer) => {
     asked.push(`${method} ${url}`);
-    answer.writeHead(well.includes(url ?? '') ? 200 : 404).end();
+    answer.writeHead(well.includes(url ?? '') ? 200 : 404).end(url === '/healthz' ? '{"status":"UP"}' : '');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
@@ -46,7 +46,7 @@ test('ports that clients of the databases publish are asked by GET alone, each w
     containers: [...snapshot.containers, ...names.map((name) => container(name, null))],
   });
   expect(await findApps(seen, engine)).toEqual([
-    { url: `http://127.0.0.1:${shop.port}/healthz`, found: true },
+    { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', found: true },
     { url: `http://127.0.0.1:${site.port}/`, found: true },
   ]);
   expect(shop.asked).toEqual(['GET /health', 'GET /healthz']);

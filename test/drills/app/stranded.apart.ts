@@ -1,15 +1,35 @@
-import { expect, test } from 'vitest';
-import type { Report } from '../../../source/stack/report.ts';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { expect, onTestFinished, test } from 'vitest';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { lastingStack } from '../../helpers/foreign-stack.ts';
-import { withMeans } from '../../helpers/stack-means.ts';
+import { cli } from '../../helpers/pty.ts';
+import { eventually } from '../../helpers/stack.ts';
+import { within } from '../../helpers/within.ts';
 
 const project = 'stranded';
-const database = (name: string) =>
-  `${name}: { <<: *pg, environment: { PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
-/** Sleeps in a session at one of these hosts, and looks for another when that ends. */
-const client = (hosts: string, more = '') =>
-  `{ image: paws-top/patroni, environment: { PGPASSWORD: hidden1, PGUSER: boss, PGHOST: "${hosts}", PGDATABASE: postgres${more} }, command: [bash, -c, "while :; do psql -c 'select pg_sleep(900)' || sleep 0.2; done"] }`;
+const drills = Number(process.env.PAWS_DRILLS ?? 2);
+const variant = join(import.meta.dirname, 'variant.ts');
+
+/** One that the engine chooses would be another after each start. */
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  server.close();
+  return port;
+}
+const ports = { pg1: await freePort(), pg2: await freePort() };
+
+const database = (name: keyof typeof ports) =>
+  `${name}: { <<: *pg, ports: ["127.0.0.1:${ports[name]}:5432"], environment: { PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
+const client = (words: string) =>
+  `{ image: paws-top/backend, volumes: ["./variant.cjs:/variant.cjs:ro"], command: "node /variant.cjs ${words}" }`;
+const bundled = buildSync({ entryPoints: [variant], bundle: true, platform: 'node', write: false });
 
 const stack = lastingStack(project, {
   'compose.yaml': `
@@ -23,10 +43,12 @@ services:
     command: etcd --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd:2379
   ${database('pg1')}
   ${database('pg2')}
-  follows: ${client('pg1,pg2', ', PGTARGETSESSIONATTRS: read-write, PGCONNECT_TIMEOUT: "2"')}
-  first: ${client('pg1')}
-  second: ${client('pg2')}
+  follows: ${client('follows pg1:5432 pg2:5432')}
+  keeps: ${client('keeps pg1:5432 pg2:5432')}
+  only-pg1: ${client('fixed pg1:5432')}
+  only-pg2: ${client('undoes pg2:5432')}
 `,
+  'variant.cjs': bundled.outputFiles[0]?.text ?? '',
   'patroni.yml': `
 scope: shop
 restapi: { listen: "0.0.0.0:8008" }
@@ -36,54 +58,85 @@ postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
-  parameters: { unix_socket_directories: /tmp, fsync: off }
+  parameters: { unix_socket_directories: /tmp, fsync: off, password_encryption: md5 }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `,
 });
 
-test('after a switchover and a kill only those are named who know the former leader alone', async () => {
-  const { patroni } = await stack.told(
-    ({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1,
-    100_000,
-  );
-  let leader = patroni?.leader;
-  for (const drill of ['patroni-switchover', 'patroni-leader-kill']) {
-    const { stdout } = await runCli(['drill', drill, '--yes', '--json', '--project', project], { timeoutMs: 150_000 });
-    const report = JSON.parse(stdout);
-    const next = leader === 'pg1' ? 'pg2' : 'pg1';
-    expect([report.verdict, report.stranded]).toEqual([
-      'passed',
-      [
-        {
-          client: leader === 'pg1' ? 'first' : 'second',
-          system: 'patroni',
-          connections: 1,
-          member: leader,
-          leader: next,
-        },
-      ],
-    ]);
-    leader = next;
-  }
-});
+/** A program of this machine, for the length of the test. */
+function program(...words: readonly string[]) {
+  const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] });
+  onTestFinished(() => void child.kill());
+  let said = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    said += text;
+  });
+  return { child, name: `node (pid ${child.pid})`, said: async () => said };
+}
+const container = (name: string) => ({ name, said: () => stack.compose('logs', '--no-log-prefix', name) });
+const connectedAt = async ({ said }: ReturnType<typeof container>): Promise<number> =>
+  Number((await said()).trim().split('\n').at(-1));
 
-test('who watches is told of them as long as it is so', async () => {
-  await withMeans(async (means) => {
-    const patience = { deadlineMs: 60_000, what: 'the client is told' };
-    const { report } = await means.until(
-      ({ report: { verdict, patroni } }) => verdict.level === 'ok' && patroni?.canLose === 1,
-      patience,
+test('after each change of leader those who stay behind are named within 3 s, and nobody else', {
+  timeout: 60_000 + drills * 120_000,
+}, async () => {
+  const well = () => stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
+  await well();
+  const [first, second] = [`127.0.0.1:${ports.pg1}`, `127.0.0.1:${ports.pg2}`];
+  program(variant, 'follows', first, second);
+  const keeper = program(variant, 'keeps', first, second);
+  const keepers = [container('keeps'), keeper];
+  const fixed = { pg1: program(variant, 'fixed', first), pg2: program(variant, 'fixed', second) };
+  const watcher = program(cli, 'events', '--follow', '--json', '--project', project);
+  const told = async (words: string, since: number) =>
+    (await watcher.said())
+      .split('\n')
+      .filter((line) => line.includes(words))
+      .map((line) => JSON.parse(line) as { readonly at: string | number; readonly subject: string })
+      .map(({ at, subject }) => ({ at: new Date(at).getTime(), subject }))
+      .filter(({ at }) => at >= since);
+
+  let mendedAt = 0;
+  for (let run = 0; run < drills; run += 1) {
+    for (const one of keepers) await eventually(async () => (await connectedAt(one)) > mendedAt || null, 30_000);
+    const member = (await well()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
+    // Each kind meets each member.
+    const drill = (run + 1) % 4 < 2 ? 'patroni-switchover' : 'patroni-leader-kill';
+    const { stdout } = await runCli(['drill', drill, '--yes', '--json', '--project', project], { timeoutMs: 150_000 });
+    const report = JSON.parse(stdout) as DrillReport;
+    expect(report.verdict, report.why).toBe('passed');
+    const writers = [container(`only-${member}`), fixed[member]];
+    const behind = [...keepers, ...writers];
+    const expected = behind.map((one) => ({
+      client: one.name,
+      system: 'patroni',
+      connections: 2,
+      member,
+      leader: member === 'pg1' ? 'pg2' : 'pg1',
+      ...(writers.includes(one) ? { writes: true } : {}),
+    }));
+    expect(new Set(report.stranded)).toEqual(new Set(expected));
+    expect(report.cures?.map(({ of }) => of)).toEqual(['stranded', 'late']);
+    // It has not seen the change.
+    expect(new Set((await well()).stranded)).toEqual(new Set(expected));
+
+    const injectedAt = Date.parse(report.injectedAt ?? '');
+    const writableAt = injectedAt + Number(report.systems[0]?.phases.writableMs);
+    const named = await told(' still has ', injectedAt);
+    expect(new Set(named.map(({ subject }) => subject))).toEqual(new Set(behind.map(({ name }) => name)));
+    // One with a fixed member has no connection until that is back.
+    const took = await Promise.all(
+      behind.map(
+        async (one) =>
+          Number(named.find(({ subject }) => subject === one.name)?.at) - Math.max(writableAt, await connectedAt(one)),
+      ),
     );
-    const leader = report.patroni?.leader;
-    const client = leader === 'pg1' ? 'first' : 'second';
-    await runCli(['drill', 'patroni-switchover', '--yes', '--project', project], { timeoutMs: 150_000 });
-    const isTold = ({ verdict }: Report) =>
-      verdict.reasons.some(
-        ({ level, text }) => level === 'ok' && text.startsWith(`${client} still has 1 connection to ${leader}`),
-      );
-    const told = await means.until((seen) => isTold(seen.report), patience);
-    expect(told.report.verdict.level).toBe('ok');
-    await stack.compose('stop', '--timeout', '0', client);
-    await means.until((seen) => !isTold(seen.report), patience);
-  }, project);
+    process.stdout.write(`${drill} of ${member}: named after ${took.join(', ')} ms\n`);
+    within(Math.max(...took), 3_000);
+
+    mendedAt = Date.now();
+    keeper.child.kill('SIGHUP');
+    await stack.compose('exec', 'keeps', 'node', '-e', 'process.kill(1, "SIGHUP")');
+    await eventually(async () => (await told('no longer holds on', mendedAt)).length === 2 || null, 15_000);
+  }
 });

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { peersIn } from '../../../source/engine/processes.ts';
-import { strandedClients } from '../../../source/monitor/stranded.ts';
+import { createHolding } from '../../../source/monitor/clients/holding.ts';
 import { report } from '../../../source/stack/assess.ts';
 import { strandedWords } from '../../../source/stack/stranded.ts';
 import { details } from '../../helpers/fake-engine.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
+import { accessTo } from '../../systems/fake-server.ts';
 
 /** Lines of /proc/net/tcp as a kernel writes them. */
 const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
@@ -28,8 +29,17 @@ const [before, after] = ['patroni2', 'patroni3'].map(
 const strandedWith = (...peers: string[]) => {
   const one = details('backend');
   const container = { ...one.container, id: backend?.id ?? '' };
-  const moved = [{ system: 'patroni', from: 'patroni2', to: 'patroni3' }];
-  return strandedClients(moved, snapshot, [{ ...one, pid: 7, container }], { peers: async () => peers });
+  const access = (snapshot.patroni ?? []).map((member) => ({
+    ...accessTo(1, 'patroni'),
+    member: { ...member, system: 'patroni' as const },
+  }));
+  const engine = { peers: async () => peers, logs: () => Promise.reject(new Error('no log is read for that')) };
+  return createHolding().stranded([{ system: 'patroni', from: 'patroni2', to: 'patroni3', ways: [] }], {
+    engine,
+    snapshot,
+    access,
+    details: [{ ...one, pid: 7, container }],
+  });
 };
 
 test('who holds on to the former leader alone is named; who has found the new one may read from the old', async () => {

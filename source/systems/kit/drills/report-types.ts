@@ -1,4 +1,5 @@
 import type { Stranded } from '../../../stack/snapshot.ts';
+import type { Cure } from '../sessions.ts';
 import type { Counts } from './ledger-types.ts';
 import type { DrillPlan, Measured, Prediction } from './types.ts';
 
@@ -103,6 +104,8 @@ export type DrillReport = {
   readonly apps?: readonly AppResult[];
   /** Absent: nobody. */
   readonly stranded?: readonly Stranded[];
+  /** What is known to help those, and applications that were late; absent: there is nothing to mend. */
+  readonly cures?: readonly Cure[];
   readonly timeline: readonly { readonly atMs: number; readonly source: string; readonly text: string }[];
   readonly verdict: DrillVerdict;
   readonly why: string;

@@ -1,12 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
 import { plain } from '../../../base/format.ts';
+import { withoutPasswords } from '../../../base/passwords.ts';
 import type { Access } from '../../../engine/types.ts';
 import { textOf, textOrNull } from '../../kit/fields.ts';
 import { leaveIt, previewOf, refusal } from '../../kit/preview.ts';
 import type { Action, ActionMeans, Target } from '../../kit/types.ts';
 import { until } from '../../kit/until.ts';
 import { askPostgresOnce } from '../ask/ask-once.ts';
-import { withoutPasswords } from '../ask/sessions.ts';
 import { patroniWay } from './rest.ts';
 import { notAnswering } from './restart.ts';
 

@@ -1,16 +1,19 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import type { PostgresClaim } from '../../../base/usage.ts';
+import type { Caller, Holder, PostgresClaim } from '../../../base/usage.ts';
 import { withinDeadline } from '../../kit/deadline.ts';
-import { type Fields, fieldsOf, isFields, numberOf, textOf } from '../../kit/fields.ts';
+import { type Fields, fieldsOf, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
 import type { PostgresClient } from './postgres-client.ts';
-import type { PostgresRow } from './postgres-query.ts';
+import { holdsVacuum, type PostgresRow } from './postgres-query.ts';
 
 type Held = NonNullable<PostgresClaim['held']>;
 
 /** What waits less is usual under load, and is not asked about. */
 const lockedMs = 8_000;
 const unconfirmedMs = 3_000;
+const oldMs = 900_000;
+/** Of the connections that usual roles may have. */
+const crowdedShare = 0.9;
 /** A statement that ran long and waits for its standby only now is done by then, and a burst of connections over. */
 const secondLookMs = 200;
 
@@ -22,19 +25,26 @@ with waiting as materialized (
     query_start)) * 1000 as ms
   from pg_stat_activity as session where backend_type = 'client backend' and wait_event_type = 'Lock')
 select count(*)::int as sessions, max(ms)::float8 as ms, (
-  select json_build_object('pid', pid, 'application', application_name, 'state', state,
+  select json_build_object('pid', pid, 'application', application_name, 'address', host(client_addr), 'state', state,
     'ms', extract(epoch from clock_timestamp() - state_change) * 1000)
   from pg_stat_activity where pid in (select unnest(pg_blocking_pids(pid)) from waiting) and pid not in (select pid from waiting)
   order by xact_start limit 1) as by
 from waiting`;
 
+const oldQuery = `select pid, application_name as application, host(client_addr) as address, state,
+    extract(epoch from clock_timestamp() - xact_start)::float8 * 1000 as ms
+  from pg_stat_activity where ${holdsVacuum} order by xact_start limit 1`;
+
 const againQuery = `select count(*)::int as connections, count(*) filter (where wait_event = 'SyncRep'
-    and clock_timestamp() - query_start > interval '${unconfirmedMs} ms')::int as commits
+    and clock_timestamp() - query_start > interval '${unconfirmedMs} ms')::int as commits,
+    (select json_agg(most) from (
+      select application_name as application, host(client_addr) as address, count(*) as connections from pg_stat_activity
+      where backend_type = 'client backend' group by 1, 2 order by 3 desc, 1, 2 limit 3) as most) as by
   from pg_stat_activity where backend_type = 'client backend'`;
 
 /**
  * What holds sessions up: asked further only where the usual question shows that somebody may have waited for seconds, or that
- * no connection is free. null: not answered in time, and the question still occupies the connection.
+ * connections run out. null: not answered in time, and the question still occupies the connection.
  */
 export async function whatHolds(
   client: Pick<PostgresClient, 'query'>,
@@ -51,17 +61,32 @@ export async function whatHolds(
     const answer = await ask(lockQuery);
     if (answer === null) return null;
     const { sessions, ms, by } = answer;
-    if (numberOf(ms) >= lockedMs) held.locks = { sessions: numberOf(sessions), ms: numberOf(ms), by: blockerOf(by) };
+    if (numberOf(ms) >= lockedMs)
+      held.locks = { sessions: numberOf(sessions), ms: numberOf(ms), by: isFields(by) ? holderOf(by) : null };
   }
+  if (numberOf(row.oldest_ms) >= oldMs) {
+    const answer = await ask(oldQuery);
+    if (answer === null) return null;
+    if (answer.pid !== undefined) held.old = holderOf(answer);
+  }
+  const usable = usableOf(row);
   const unconfirmed = numberOf(row.unconfirmed_ms) >= unconfirmedMs;
   // Where connecting has taken most of the time, the next poll has it.
   const hasTime = until - performance.now() > 2 * secondLookMs;
-  if (hasTime && (unconfirmed || isFull(row, row.connections))) {
+  if (hasTime && (unconfirmed || row.connections >= crowdedShare * usable)) {
     await pause(secondLookMs);
     const answer = await ask(againQuery);
     if (answer === null) return null;
     if (unconfirmed && numberOf(answer.commits) > 0) held.syncMs = numberOf(row.unconfirmed_ms);
-    if (isFull(row, row.connections) && isFull(row, numberOf(answer.connections))) held.full = true;
+    const used = Math.min(row.connections, numberOf(answer.connections));
+    if (used >= usable) held.full = true;
+    if (used >= crowdedShare * usable) {
+      const by = listOf(answer.by).filter(isFields);
+      held.crowded = {
+        of: usable,
+        by: by.map((one) => ({ ...callerOf(one), connections: numberOf(one.connections) })),
+      };
+    }
   }
   return held;
 }
@@ -75,16 +100,18 @@ async function inTime<T>(work: Promise<T>, deadlineMs: number): Promise<T | null
   }
 }
 
-/** Whether a usual role finds no connection free: some are kept for superusers, and since PostgreSQL 16 for pg_use_reserved_connections. */
-const isFull = ({ max_connections, reserved_connections }: PostgresRow, connections: number): boolean =>
-  connections >= max_connections - numberOf(reserved_connections);
+/** Connections for usual roles: some are kept for superusers, and since PostgreSQL 16 for pg_use_reserved_connections. */
+const usableOf = ({ max_connections, reserved_connections }: PostgresRow): number =>
+  max_connections - numberOf(reserved_connections);
 
-function blockerOf(by: unknown): NonNullable<Held['locks']>['by'] {
-  if (!isFields(by)) return null;
-  return {
-    pid: numberOf(by.pid),
-    application: textOf(by.application),
-    state: textOf(by.state),
-    ms: numberOf(by.ms),
-  };
-}
+const callerOf = ({ application, address }: Fields): Caller => ({
+  application: textOf(application),
+  ...(typeof address === 'string' ? { address } : {}),
+});
+
+const holderOf = (by: Fields): Holder => ({
+  ...callerOf(by),
+  pid: numberOf(by.pid),
+  state: textOf(by.state),
+  ms: numberOf(by.ms),
+});

@@ -25,6 +25,8 @@ export type PostgresRow = {
   /** How long the statements have lasted that wait for a lock, or for a sync standby: the longest; null where none does. */
   readonly locked_ms: number | null;
   readonly unconfirmed_ms: number | null;
+  /** Of the oldest transaction that holds vacuum back. */
+  readonly oldest_ms: number | null;
   readonly reserved_connections: number;
   /** Since a standby's receiver last heard of its primary; null elsewhere. */
   readonly unheard_ms: number | null;
@@ -34,6 +36,10 @@ export type PostgresRow = {
   readonly slots: unknown;
 };
 
+/** A transaction that has written, or keeps a snapshot. A dump and a vacuum take as long as they must. */
+export const holdsVacuum = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
+  and application_name <> 'pg_dump' and lower(left(query, 6)) <> 'vacuum'`;
+
 /** PostgreSQL 12–18. Lag is against the newest WAL of this server: its own on a primary, what it received on a standby. */
 export const statusQuery = {
   name: 'paws-top-status',
@@ -42,7 +48,7 @@ select pg_is_in_recovery() as in_recovery,
   current_setting('transaction_read_only') = 'on' as read_only,
   current_setting('server_version') as version,
   counted.transactions, counted.session_ms,
-  activity.connections, activity.waiting_for_sync, activity.locked_ms, activity.unconfirmed_ms,
+  activity.connections, activity.waiting_for_sync, activity.locked_ms, activity.unconfirmed_ms, activity.oldest_ms,
   current_setting('superuser_reserved_connections')::int
     + coalesce(nullif(current_setting('reserved_connections', true), '')::int, 0) as reserved_connections,
   (select extract(epoch from clock_timestamp() - last_msg_receipt_time)::float8 * 1000
@@ -66,7 +72,8 @@ from (select count(*) filter (where backend_type = 'client backend')::int as con
     extract(epoch from clock_timestamp() - min(query_start)
       filter (where backend_type = 'client backend' and wait_event_type = 'Lock'))::float8 * 1000 as locked_ms,
     extract(epoch from clock_timestamp() - min(query_start)
-      filter (where backend_type = 'client backend' and wait_event = 'SyncRep'))::float8 * 1000 as unconfirmed_ms
+      filter (where backend_type = 'client backend' and wait_event = 'SyncRep'))::float8 * 1000 as unconfirmed_ms,
+    extract(epoch from clock_timestamp() - min(xact_start) filter (where ${holdsVacuum}))::float8 * 1000 as oldest_ms
   from pg_stat_activity) as activity,
   (select sum(xact_commit + xact_rollback)::float8 as transactions,
     sum((to_jsonb(stat) ->> 'session_time')::float8) as session_ms

@@ -3,7 +3,7 @@ import { plain } from '../../../base/format.ts';
 import { leaveIt, previewOf, refusal } from '../../kit/preview.ts';
 import type { Action, ActionMeans, Target } from '../../kit/types.ts';
 import { openRedisSession } from '../ask/session.ts';
-import { parseClients } from '../ask/sessions.ts';
+import { parseClients } from '../clients/sessions.ts';
 
 const deadlineMs = 3_000;
 

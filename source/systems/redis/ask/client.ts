@@ -5,7 +5,7 @@ import type { Connection } from '../../kit/connection.ts';
 import { failure, messageOf, socketFailure, withoutPassword } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
-export type Command = readonly [name: string, ...parameters: string[]];
+export type Command = readonly [name: string, ...parameters: (string | Buffer)[]];
 
 export type RedisClient = Connection & {
   /** Sends all commands in one write; a reply that is an error stays one, in its place. */

@@ -1,13 +1,18 @@
+import { withoutPasswords } from '../../../base/passwords.ts';
 import type { Access } from '../../../engine/types.ts';
 import { keepConnection, subjectOf } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { explainPostgres, openPostgresClient } from './postgres-client.ts';
+import { explainPostgres, openPostgresClient } from '../ask/postgres-client.ts';
 
 type Row = {
   readonly [Column in 'id' | 'user' | 'database' | 'application' | 'state' | 'query']: string | null;
 } & {
   readonly address: string | null;
+  readonly port: number | null;
+  readonly age_ms: number | null;
+  readonly transaction_ms: number | null;
+  readonly partial: boolean | null;
   readonly since_ms: number | null;
   readonly waits: string | null;
   readonly blocked_by: readonly string[];
@@ -21,12 +26,14 @@ const sessionsQuery = {
   name: 'paws-top-sessions',
   text: `
 select pid::text as id, usename as user, datname as database, application_name as application,
-  host(client_addr) as address, state,
+  host(client_addr) as address, client_port as port, state,
+  extract(epoch from clock_timestamp() - backend_start)::float8 * 1000 as age_ms,
+  extract(epoch from clock_timestamp() - xact_start)::float8 * 1000 as transaction_ms,
   extract(epoch from clock_timestamp() - case state when 'active' then query_start else state_change end)::float8 * 1000
     as since_ms,
   case when state = 'active' and wait_event_type <> 'Client' then wait_event_type || ' ' || wait_event end as waits,
   case when wait_event_type = 'Lock' then pg_blocking_pids(pid)::text[] else '{}' end as blocked_by,
-  left(query, 4000) as query
+  left(query, 2000) as query, length(query) > 2000 as partial
 from pg_stat_activity
 where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
 };
@@ -53,16 +60,13 @@ const sessionOf = (row: Row): Session => ({
   database: row.database ?? '',
   application: row.application ?? '',
   address: row.address,
+  port: row.port,
+  ageMs: row.age_ms ?? 0,
+  ...(row.transaction_ms === null ? {} : { transactionMs: row.transaction_ms }),
   state: row.state ?? 'active', // an autovacuum has none
   sinceMs: Math.max(0, row.since_ms ?? 0),
   waits: row.waits,
   blockedBy: [...new Set(row.blocked_by)],
   query: withoutPasswords(row.query ?? ''),
+  statement: { text: row.query ?? '', partial: row.partial === true },
 });
-
-/** PostgreSQL keeps a statement as it was written, passwords too (its manual, ALTER ROLE); what is cut off has no closing quote. */
-export const withoutPasswords = (sql: string): string =>
-  sql
-    .replace(/(\bpassword\s+)(?:e?'(?:[^'\\]|''|\\.)*(?:'|$)|\$(\w*)\$[\s\S]*?(?:\$\2\$|$))/gi, "$1'…'")
-    .replace(/(\bpassword\s*=\s*)[^\s';]+/gi, '$1…')
-    .replace(/(:\/\/[^\s:@/']*:)[^\s@/']+@/g, '$1…@');

@@ -1,35 +1,23 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
 import { numberOf } from '../../kit/fields.ts';
-import type { Probe } from '../../kit/probe.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { explainRedis, openRedisClient, parseInfo } from './client.ts';
+import type { Open } from '../../system.ts';
+import { parseInfo } from '../ask/client.ts';
+import { probeOf } from './probe.ts';
 
 /** Redis makes the whole list at once, and answers nobody meanwhile: about 1 ms for so many. */
 const mostClients = 1_000;
 
 /** Clients of one Redis, but for ourselves, its Sentinels and who replicates. */
-export function openRedisSessionsProbe(access: Access, deadlineMs: number): Probe<readonly Session[]> {
-  const subject = subjectOf(access.member.name, access.endpoint);
-  return keepConnection({
-    subject,
-    endpoint: access.endpoint,
-    deadlineMs,
-    open: (endpoint) => openRedisClient(endpoint, access, deadlineMs),
-    async ask(client) {
-      const [info] = await client.send([['info', 'clients']]);
-      const clients = numberOf(parseInfo(String(info)).get('connected_clients'));
-      if (clients > mostClients) {
-        throw new StackError('rejected', `${subject} has ${clients} clients: more than ${mostClients} are not listed`);
-      }
-      const [reply] = await client.send([['client', 'list']]);
-      if (reply instanceof Error) throw reply;
-      return parseClients(String(reply));
-    },
-    explain: (error) => explainRedis(error, subject),
+export const openRedisSessionsProbe: Open<readonly Session[]> = (access, deadlineMs) =>
+  probeOf(access, deadlineMs, async (send, subject) => {
+    const [info] = await send([['info', 'clients']]);
+    const clients = numberOf(parseInfo(String(info)).get('connected_clients'));
+    if (clients > mostClients) {
+      throw new StackError('rejected', `${subject} has ${clients} clients: more than ${mostClients} are not listed`);
+    }
+    return parseClients(String((await send([['client', 'list']]))[0]));
   });
-}
 
 /** As its manual has CLIENT LIST; neither names nor users have spaces in them. */
 export const parseClients = (text: string): readonly Session[] =>
@@ -47,12 +35,14 @@ export const parseClients = (text: string): readonly Session[] =>
         id: of('id'),
         user: of('user'),
         database: `db${of('db')}`,
-        application: of('name'),
+        application: of('name').slice(0, 200),
         address: /^\//.test(of('addr'))
           ? null
           : of('addr')
               .replace(/:\d+$/, '')
               .replace(/^\[|\]$/g, ''),
+        port: numberOf(of('addr').split(':').at(-1)),
+        ageMs: Math.max(0, numberOf(of('age')) - 1) * 1_000,
         state: flags.includes('x') ? 'idle in transaction' : flags.includes('b') || idle === 0 ? 'active' : 'idle',
         sinceMs: idle * 1_000,
         waits: flags.includes('b') ? command : null,

@@ -1,0 +1,128 @@
+import { uptime } from 'node:os';
+import { StackError } from '../../base/errors.ts';
+import { type System as Name, serviceAt } from '../../base/topology.ts';
+import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
+import type { Snapshot, Stranded } from '../../stack/snapshot.ts';
+import type { MemberLog } from '../../systems/kit/sessions.ts';
+import type { System } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
+import { containersByAddress, ownAddresses, programsBehind, wayAt } from './names.ts';
+import { createPrograms } from './programs.ts';
+
+/** Who led before, and who leads now. `ways`: those of before, since a container that has ended has neither address nor port. */
+export type Moved = {
+  readonly system: Name;
+  readonly from: string;
+  readonly to: string;
+  readonly ways: readonly Access[];
+};
+
+export type Ground = {
+  readonly engine: Pick<Engine, 'peers' | 'logs'>;
+  readonly snapshot: Snapshot;
+  readonly details: readonly ContainerDetails[];
+  readonly access: readonly Access[];
+};
+
+const deadlineMs = 500;
+
+/** What a member or the engine does not answer is not known; a mistake of ours is thrown on. */
+export const unanswered =
+  <T>(instead: T) =>
+  (error: unknown): T => {
+    if (error instanceof StackError) return instead;
+    throw error;
+  };
+
+/** Looks at who holds on to whom. */
+export function createHolding() {
+  const programs = createPrograms();
+
+  /** Containers of the stack that are no members, and programs of this machine, each with whom it talks to. */
+  async function clientsOf({ engine, snapshot, details }: Ground, isMeant: (peer: string) => boolean) {
+    const boxes = snapshot.containers.flatMap((box) => {
+      const { id, role, name, network } = box;
+      const pid = details.find(({ container }) => container.id === id)?.pid ?? null;
+      // One without a network of its own has the sockets of all that it shares one with.
+      const isClient =
+        (role === null || role === 'backend') && pid !== null && !/^(host$|container:)/.test(network ?? '');
+      return isClient ? [{ id, pid, client: serviceAt(box) ?? name }] : [];
+    });
+    const inside = await Promise.all(
+      boxes.map(async (box) => ({ client: box.client, peers: await engine.peers(box).catch(unanswered([])) })),
+    );
+    const here = Map.groupBy(await programs(isMeant), ({ program }) => program.name);
+    return [...inside, ...[...here].map(([client, of]) => ({ client, peers: of.map(({ peer }) => peer) }))];
+  }
+
+  function memberOf({ system, member }: Stranded, { engine, snapshot, access }: Ground) {
+    const way = access.find((one) => one.member.system === system && one.member.name === member);
+    const log: MemberLog = {
+      engine,
+      id: snapshot.containers.find(({ name }) => name === way?.member.container)?.id ?? '',
+    };
+    const { clients }: System = systems[system as Name];
+    return { way, log, clients };
+  }
+
+  return {
+    /**
+     * Who holds connections to a member that led before, and none to the one that leads now: its pool keeps dead ones, or it knows
+     * no other. Whoever has found the new leader may read from the old one.
+     */
+    async stranded(moved: readonly Moved[], ground: Ground): Promise<readonly Stranded[]> {
+      const own = ownAddresses();
+      const at = ({ system, ways }: Moved, peer: string): string | undefined => {
+        const among = (all: readonly Access[]) =>
+          wayAt(
+            all.filter(({ member }) => member.system === system),
+            peer,
+            own,
+          );
+        return (among(ground.access) ?? among(ways))?.member.name;
+      };
+      const clients = await clientsOf(ground, (peer) => moved.some((move) => at(move, peer) !== undefined));
+      return moved.flatMap((move) => {
+        // Containers of one service have one name, and each follows or does not.
+        const held = clients.flatMap(({ client, peers }) => {
+          const members = peers.map((peer) => at(move, peer));
+          return members.includes(move.to) ? [] : members.filter((name) => name === move.from).map(() => client);
+        });
+        return [...Map.groupBy(held.sort(), String)].map(([client, { length }]) => {
+          return { client, system: move.system, connections: length, member: move.from, leader: move.to };
+        });
+      });
+    },
+
+    /** The same, with who of them tries to write there. */
+    async withWrites(stranded: readonly Stranded[], ground: Ground): Promise<readonly Stranded[]> {
+      const own = ownAddresses();
+      const byAddress = containersByAddress(ground.details);
+      const writersAt = async (one: Stranded): Promise<readonly (string | undefined)[]> => {
+        const { way, log, clients } = memberOf(one, ground);
+        const { sessions, writing } = (await clients?.()) ?? {};
+        if (way === undefined || sessions === undefined || writing === undefined) return [];
+        const probe = sessions(way, deadlineMs);
+        const all = await probe.ask().finally(() => probe.close());
+        const askedS = uptime();
+        const here = all.filter(({ address }) => own.has(address ?? ''));
+        const sockets = here.length === 0 ? [] : await programs((peer) => wayAt([way], peer, own) !== undefined);
+        const names = programsBehind(here, sockets, askedS);
+        return (await writing(all, way, log)).map(({ id, address }) => byAddress.get(address ?? '') ?? names.get(id));
+      };
+      const byMember = [...Map.groupBy(stranded, ({ system, member }) => `${system} ${member}`).values()];
+      const each = byMember.map(async (of): Promise<readonly Stranded[]> => {
+        const open = of.find(({ writes }) => writes === undefined);
+        const writers = open === undefined ? [] : await writersAt(open).catch(unanswered<readonly string[]>([]));
+        return of.map((one) => (writers.includes(one.client) ? { ...one, writes: true } : one));
+      });
+      return (await Promise.all(each)).flat();
+    },
+
+    /** Whether its member has led a short while ago, before we watched. */
+    async hasLed(one: Stranded, ground: Ground): Promise<boolean> {
+      const { log, clients } = memberOf(one, ground);
+      return (await clients?.())?.hasLed?.(one, ground.snapshot, log).catch(unanswered(false)) ?? false;
+    },
+  };
+}

@@ -1,0 +1,75 @@
+import { readlinkSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { plain } from '../../base/format.ts';
+import { connectionsIn, type Socket, socketsOf } from '../../engine/processes.ts';
+import { readText } from '../../engine/surroundings.ts';
+
+/** A process of this machine. `name`: `node (pid 812)`; `startedS`: seconds after the machine. */
+export type Program = { readonly name: string; readonly startedS: number };
+export type ProgramSocket = Socket & { readonly program: Program };
+
+const mostKept = 20_000;
+
+/** Finds this machine's programs behind the connections to some peers: on Linux, and those of other users only as root. */
+export function createPrograms(): (isMeant: (peer: string) => boolean) => Promise<readonly ProgramSocket[]> {
+  /** By inode, so that processes are searched once for a connection; null: no client's. */
+  let owners = new Map<string, Program | null>();
+  return async (isMeant) => {
+    const user = process.geteuid?.();
+    const sockets = connectionsIn(await socketsOf({ id: '', pid: process.pid }, null)).filter(
+      ({ peer, uid, inode }) => inode !== '0' && (user === 0 || uid === user) && isMeant(peer),
+    );
+    const known: typeof owners = owners.size > mostKept ? new Map() : owners;
+    const missing = sockets.map(({ inode }) => inode).filter((inode) => !known.has(inode));
+    const found = await ownersOf(new Set(missing));
+    for (const inode of missing) known.set(inode, found.get(inode) ?? null);
+    owners = known;
+    return sockets.flatMap((socket) => {
+      const program = owners.get(socket.inode) ?? null;
+      return program === null ? [] : [{ ...socket, program }];
+    });
+  };
+}
+
+// Processes end while they are looked at, and those of others are closed to us: both tell nothing.
+const entries = (path: string): Promise<readonly string[]> => readdir(path).catch(() => []);
+
+function inodeAt(path: string): string {
+  try {
+    return /^socket:\[(\d+)\]$/.exec(readlinkSync(path))?.[1] ?? '';
+  } catch {
+    return '';
+  }
+}
+
+/** The newest processes first, until all are found. */
+async function ownersOf(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string, Program | null>> {
+  const found = new Map<string, Program | null>();
+  if (inodes.size === 0) return found;
+  const pids = (await entries('/proc')).map(Number).filter(Number.isInteger);
+  for (const pid of pids.sort((a, b) => b - a)) {
+    const files = await entries(`/proc/${pid}/fd`);
+    const own = files.map((fd) => inodeAt(`/proc/${pid}/fd/${fd}`)).filter((inode) => inodes.has(inode));
+    const program = own.length === 0 ? null : programOf(pid);
+    for (const inode of own) found.set(inode, program);
+    if (found.size === inodes.size) break;
+  }
+  return found;
+}
+
+/** null: paws-top, or what passes a published port on. */
+function programOf(pid: number): Program | null {
+  const stat = readText(`/proc/${pid}/stat`);
+  const [command = '', script = ''] = readText(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
+  // By its command line, since Node calls itself MainThread where the kernel keeps a name.
+  const name = plain(command.split(' ', 1)[0]?.split('/').at(-1) ?? '').slice(0, 40);
+  // Without flags it keeps the name of Node.
+  const isOurs =
+    name === 'paws-top' ||
+    script.endsWith('/paws-top') ||
+    (script.endsWith('dist/cli.js') && process.argv[1]?.endsWith(script));
+  if (stat === null || pid === process.pid || isOurs || name === 'docker-proxy') return null;
+  // The 22nd field, in hundredths of a second; the second, in brackets, may have blanks.
+  const started = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
+  return { name: `${name} (pid ${pid})`, startedS: Number(started) / 100 };
+}

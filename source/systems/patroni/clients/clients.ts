@@ -1,0 +1,56 @@
+import { memberAt } from '../../../base/members.ts';
+import { logText } from '../../kit/facts-lines.ts';
+import type { Clients } from '../../kit/sessions.ts';
+import { explain, wholeQuery } from './explain.ts';
+import { openSessionsProbe } from './sessions.ts';
+
+/** Who still reads from a former leader after that may mean to. */
+const latelyMs = 3_600_000;
+const libpq = 'postgresql.org/docs/current/libpq-connect.html';
+
+export const clients: Clients = {
+  sessions: openSessionsProbe,
+  whole: wholeQuery,
+  explain,
+
+  // A statement that was refused stays the session's last; of one that was rolled back only the log knows.
+  async writing(sessions, _, log) {
+    const sure = sessions.filter(({ query }) => /^\s*(begin\s*;\s*)?(insert|update|delete|merge)\b/i.test(query));
+    const undone = sessions.filter(({ query }) => /^\s*rollback\b/i.test(query));
+    if (undone.length === 0) return sure;
+    const text = await logText(log, { tail: 200, since: String(Math.floor(Date.now() / 1_000) - 30) });
+    return / in a read-only transaction.*\n(?!.*paws_top)./.test(text) ? [...sure, ...undone] : sure;
+  },
+
+  async hasLed({ member, leader }, { patroni, at }, log) {
+    const history = memberAt(patroni ?? [], leader)?.reading.value?.history ?? [];
+    if (at - (history.at(-1)?.at ?? 0) > latelyMs) return false;
+    const former = history.at(-2);
+    if (former !== undefined) return memberAt(patroni ?? [], former.newLeader)?.name === member;
+    // The history does not name the very first leader. A standby is ready for "read-only connections".
+    return /initialized a new cluster|ready to accept connections/.test(await logText(log, {}));
+  },
+
+  cures: [
+    {
+      of: 'stranded',
+      text: 'Name all members in its connection string, with target_session_attrs=read-write, or connect through a proxy that follows the leader.',
+      source: libpq,
+    },
+    {
+      of: 'late',
+      text: 'Have its pool test a connection before it hands it out, and renew old ones (SQLAlchemy: pool_pre_ping, pool_recycle).',
+      source: 'sqlalchemy.org/docs/13/core/pooling.html',
+    },
+    {
+      of: 'hangs',
+      text: 'Have TCP notice a dead member: connect_timeout, keepalives_idle and tcp_user_timeout of a few seconds.',
+      source: libpq,
+    },
+    {
+      of: 'hangs',
+      text: 'Give its driver a socket timeout: a pool cannot take back a connection that waits for an answer.',
+      source: 'github.com/brettwooldridge/HikariCP/wiki/Rapid-Recovery',
+    },
+  ],
+};

@@ -1,0 +1,69 @@
+import { StackError } from '../../../base/errors.ts';
+import { withoutPasswords } from '../../../base/passwords.ts';
+import type { Access } from '../../../engine/types.ts';
+import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { codeOf, failure } from '../../kit/failures.ts';
+import { textOf } from '../../kit/fields.ts';
+import type { Session } from '../../kit/sessions.ts';
+import { askPostgresOnce } from '../ask/ask-once.ts';
+import { explainPostgres, openPostgresClient } from '../ask/postgres-client.ts';
+
+/** A cut falls between characters, so up to four bytes before the limit. */
+const wholeStatement = `
+select statement, octet_length(statement) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4 as cut
+from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
+
+/** The list has the beginning of a long one; the rest is there for as long as the session runs no other. */
+async function statementOf(way: Access, { id, statement }: Session) {
+  const { text = '', partial = false } = statement ?? {};
+  const [row] = await askPostgresOnce(way, wholeStatement, [id, text, String(partial)]);
+  const whole = textOf(row?.statement);
+  if (row?.cut === true) return { text: whole, cut: 'PostgreSQL keeps no more of it (track_activity_query_size)' };
+  return { text: whole, cut: partial && whole === text ? 'the session has gone on, and the rest with it' : null };
+}
+
+export async function wholeQuery(way: Access, session: Session): Promise<string> {
+  const { text, cut } = await statementOf(way, session);
+  return `${withoutPasswords(text)}${cut === null ? '' : `\n… ${cut}`}`;
+}
+
+const plannable =
+  /^(?:[\s(]|--.*\n|\/\*(?:(?!\*\/)[\s\S])*\*\/)*(select|insert|update|delete|merge|with|values|table)\b/i;
+const bounds = `select set_config('lock_timeout', '300', true), set_config('statement_timeout', '2000', true),
+  set_config('plan_cache_mode', 'force_generic_plan', true), set_config('role', $1, true)`;
+
+/**
+ * Plans and never runs: as the session's user, in a read-only transaction that is not committed, and without standing in a queue
+ * for a lock. The values of parameters are not known, so it is the plan for any.
+ */
+export async function explain(way: Access, session: Session): Promise<string> {
+  const { text, cut } = await statementOf(way, session);
+  if (cut !== null) throw new StackError('rejected', cut);
+  if (!plannable.test(text)) throw new StackError('rejected', 'only what reads or changes rows has a plan');
+  const { postgres, member } = way;
+  const subject = subjectOf(`Postgres of ${member.name}`, null);
+  if (postgres === null) throw failure('unreachable', subject);
+  const probe = keepConnection({
+    subject,
+    endpoint: postgres.endpoint,
+    deadlineMs: 4_000,
+    open: (to) => openPostgresClient(to, { ...postgres, database: session.database }),
+    async ask(client) {
+      await client.query('begin read only');
+      await client.query(bounds, [session.user]);
+      // With a name it goes by the extended protocol, which refuses a second statement behind the first.
+      await client.query({ name: 'paws-top-explain', text: `prepare explained as ${text}` });
+      const [row] = await client.query<{ length: number }>(
+        "select cardinality(parameter_types) as length from pg_prepared_statements where name = 'explained'",
+      );
+      const values = Array.from({ length: row?.length ?? 0 }, () => 'null').join();
+      const lines = await client.query<{ 'QUERY PLAN': string }>(`explain execute explained${values && `(${values})`}`);
+      return withoutPasswords(lines.map((line) => line['QUERY PLAN']).join('\n'));
+    },
+    explain: (error) =>
+      codeOf(error) === '55P03'
+        ? new StackError('rejected', 'to plan it would wait for a lock, too')
+        : explainPostgres(error, subject),
+  });
+  return probe.ask().finally(() => probe.close());
+}

@@ -1,0 +1,47 @@
+import { keepConnection, subjectOf } from '../kit/connection.ts';
+import { type Fields, numberOf, textOf } from '../kit/fields.ts';
+import type { Clients, Session } from '../kit/sessions.ts';
+import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import { consoleDatabase } from './claim.ts';
+
+export const clients: Clients = {
+  sessions({ member, endpoint, credentials }, deadlineMs) {
+    const subject = subjectOf(member.name, endpoint);
+    return keepConnection({
+      subject,
+      endpoint,
+      deadlineMs,
+      open: (to) => openPostgresClient(to, { credentials, database: consoleDatabase, pooled: true }),
+      ask: async (client) => sessionsOf(await client.query<Fields>('show clients')),
+      explain: (error) => explainPostgres(error, subject),
+    });
+  },
+};
+
+/** To the second, in a zone that only it knows. */
+const timeOf = (value: unknown): number => Date.parse(`${textOf(value).slice(0, 19).replace(' ', 'T')}Z`) || 0;
+
+function sessionsOf(rows: readonly Fields[]): readonly Session[] {
+  // Our own question is among the requests, so the latest is now by its clock.
+  const now = rows.reduce((latest, row) => Math.max(latest, timeOf(row.request_time)), 0);
+  return rows
+    .filter((row) => row.database !== consoleDatabase && row.application_name !== 'paws-top')
+    .map((row) => {
+      const waits = textOf(row.state).startsWith('waiting');
+      return {
+        id: String(row.id ?? row.ptr),
+        user: textOf(row.user),
+        database: textOf(row.database),
+        application: textOf(row.application_name),
+        address: row.addr === 'unix' ? null : textOf(row.addr),
+        port: numberOf(row.port),
+        // It calls all active who do not wait; one that does something is linked to a server.
+        state: waits || textOf(row.link) !== '' ? 'active' : 'idle',
+        sinceMs: now - timeOf(row.request_time),
+        ageMs: Math.max(0, now - timeOf(row.connect_time) - 1_000),
+        waits: waits ? 'a free server' : null,
+        blockedBy: [],
+        query: '',
+      };
+    });
+}

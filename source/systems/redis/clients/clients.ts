@@ -1,0 +1,44 @@
+import { listOf } from '../../kit/fields.ts';
+import type { Clients } from '../../kit/sessions.ts';
+import { openRedisSession } from '../ask/session.ts';
+import { openKeysProbe } from './keys.ts';
+import { openRefusalsProbe } from './refusals.ts';
+import { openRedisSessionsProbe } from './sessions.ts';
+import { openSlowProbe } from './slow.ts';
+
+const source = 'redis.io/docs/latest/develop/reference/sentinel-clients';
+
+export const clients: Clients = {
+  sessions: openRedisSessionsProbe,
+  slow: openSlowProbe,
+  keys: openKeysProbe,
+  refusals: openRefusalsProbe,
+
+  // A command that was refused stays the client's last, and Redis says itself which ones write.
+  async writing(sessions, way) {
+    const names = [...new Set(sessions.map(({ query }) => query))];
+    if (names.length === 0) return [];
+    const redis = openRedisSession(way, 500);
+    const [known] = await redis.ask(['command', 'info', ...names]).finally(redis.close);
+    const writes = names.filter((_, index) => listOf(listOf(listOf(known)[index])[2]).includes('write'));
+    return sessions.filter(({ query }) => writes.includes(query));
+  },
+
+  cures: [
+    {
+      of: 'stranded',
+      text: 'Give its Redis client the Sentinels and the name of the master, not the address of a node.',
+      source,
+    },
+    {
+      of: 'late',
+      text: 'Have its Redis client ask the Sentinels again at every reconnection, and check ROLE.',
+      source,
+    },
+    {
+      of: 'hangs',
+      text: 'Give its Redis client a timeout, after which it reconnects and asks the Sentinels again.',
+      source,
+    },
+  ],
+};

@@ -1,0 +1,70 @@
+import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { listOf, numberOf } from '../../kit/fields.ts';
+import type { LargeKey, Scanned } from '../../kit/sessions.ts';
+import type { Open } from '../../system.ts';
+import { probeOf, type Send } from './probe.ts';
+
+/** Redis answers nobody else meanwhile: so many take it a fraction of a millisecond. */
+const batch = '100';
+const kept = 100;
+/** One ask goes on for so long, and the next from there: who stops asking has stopped the scan. */
+const turnMs = 900;
+
+/** The largest keys of a master, of all its databases. MEMORY USAGE estimates a collection from five of its elements. */
+export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
+  let databases: string[] | null = null;
+  let cursor = '0';
+  let total = 0;
+  let scanned = 0;
+  let largest: readonly LargeKey[] = [];
+
+  async function begin(send: Send): Promise<string[]> {
+    const info = String((await send([['info']]))[0]);
+    // A replica has the keys of its master.
+    const spaces = /^role:slave/m.test(info) ? [] : [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
+    total = spaces.reduce((sum, [, , keys]) => sum + Number(keys), 0);
+    return spaces.map(([, database = '0']) => database);
+  }
+
+  async function step(send: Send, database: string): Promise<void> {
+    // As bytes, since a name need be no text.
+    const [next, found] = listOf((await send([['scanBuffer', cursor, 'count', batch]]))[0]);
+    const names = listOf(found).filter((name) => Buffer.isBuffer(name));
+    const sizes = await send(names.map((name) => ['memory', 'usage', name]));
+    const least = largest[kept - 1]?.bytes ?? 0;
+    const larger = names
+      .map((name, index) => ({ name, bytes: numberOf(sizes[index]) }))
+      .filter(({ bytes }) => bytes > least);
+    if (larger.length > 0) {
+      const types = await send(larger.map(({ name }) => ['type', name]));
+      const added = larger.map(({ name, bytes }, index) => ({
+        id: `${database} ${hash('sha256', name)}`,
+        name: isUtf8(name) ? name.toString('utf8', 0, 1_000) : `0x${name.toString('hex', 0, 500)}`,
+        database: `db${database}`,
+        type: String(types[index]),
+        bytes,
+      }));
+      // SCAN may give a key twice.
+      const all = new Map([...largest, ...added].map((key) => [key.id, key]));
+      largest = [...all.values()].sort((a, b) => b.bytes - a.bytes).slice(0, kept);
+    }
+    scanned += names.length;
+    cursor = String(next);
+  }
+
+  return probeOf(access, turnMs + deadlineMs, async (send) => {
+    const until = performance.now() + turnMs;
+    databases ??= await begin(send);
+    for (let [database] = databases; database !== undefined && performance.now() < until; [database] = databases) {
+      await send([['select', database]]);
+      do {
+        await step(send, database);
+        await sleep(1);
+      } while (cursor !== '0' && performance.now() < until);
+      if (cursor === '0') databases.shift();
+    }
+    return { largest, scanned, total, done: databases.length === 0 };
+  });
+};

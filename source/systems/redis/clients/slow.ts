@@ -1,0 +1,30 @@
+import { hostOf } from '../../../base/members.ts';
+import { withoutPasswords } from '../../../base/passwords.ts';
+import { listOf, numberOf, textOf } from '../../kit/fields.ts';
+import type { Slow } from '../../kit/sessions.ts';
+import type { Open } from '../../system.ts';
+import { probeOf } from './probe.ts';
+
+export const openSlowProbe: Open<readonly Slow[]> = (access, deadlineMs) =>
+  probeOf(access, deadlineMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
+
+/** An entry is its id, epoch seconds, microseconds, the command's words, and the client's address and name. */
+export const parseSlowLog = (reply: unknown): readonly Slow[] =>
+  listOf(reply).map((entry) => {
+    const [id, at, took, words, address, name] = listOf(entry);
+    return {
+      id: String(id),
+      at: numberOf(at) * 1_000,
+      tookMs: numberOf(took) / 1_000,
+      command: commandOf(listOf(words).map(textOf)),
+      address: hostOf(textOf(address)),
+      application: textOf(name).slice(0, 200),
+    };
+  });
+
+function commandOf(words: readonly string[]): string {
+  const auth = words.findIndex((word) => /^(auth2?|setuser)$/i.test(word));
+  const isSecret = (index: number): boolean =>
+    (auth >= 0 && index > auth) || /(pass|passw(or)?d|masterauth|secret|token)$/i.test(words[index - 1] ?? '');
+  return words.map((word, index) => (isSecret(index) ? '…' : withoutPasswords(word))).join(' ');
+}

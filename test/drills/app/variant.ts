@@ -1,0 +1,52 @@
+import { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
+
+/**
+ * A backend with two connections, as good or bad as it is told: `variant HABIT HOST:PORT…`. It prints when it has connected.
+ * follows: looks for the leader whenever a write fails. keeps: looks for it at SIGHUP alone, and closes nothing until then.
+ * fixed: knows one member, and writes there whatever that says. undoes: the same, in transactions that it rolls back.
+ */
+const [habit, ...places] = process.argv.slice(2);
+
+async function open(place: string, socket: Socket): Promise<pg.Client> {
+  const [host = '', port] = place.split(':');
+  const login = { user: 'boss', password: 'hidden1', database: 'postgres' };
+  const patience = { connectionTimeoutMillis: 2_000, query_timeout: 5_000 };
+  const client = new pg.Client({ host, port: Number(port), ...login, ...patience, stream: () => socket });
+  client.on('error', () => {});
+  await client.connect();
+  return client;
+}
+
+async function use(place: string, sockets: readonly Socket[]): Promise<void> {
+  const pool = await Promise.all(sockets.map((socket) => open(place, socket)));
+  if (places.length > 1) await pool[0]?.query('create table if not exists orders (id int)');
+  process.stdout.write(`${Date.now()}\n`);
+  if (habit === 'keeps') return new Promise((resolve) => process.once('SIGHUP', () => resolve()));
+  for (;;) {
+    for (const client of pool) {
+      if (habit === 'undoes') await client.query('begin');
+      await client.query('insert into orders values (1)').catch((error: pg.DatabaseError) => {
+        if (habit === 'follows' || error.code !== '25006') throw error;
+      });
+      if (habit === 'undoes') await client.query('rollback');
+    }
+    await sleep(300);
+  }
+}
+
+async function serve(): Promise<void> {
+  for (;;) {
+    for (const place of places) {
+      const sockets = [1, 2].map(() => new Socket({ allowHalfOpen: habit === 'keeps' }));
+      await use(place, sockets).catch(() => {}); // on to the next one
+      for (const socket of sockets) socket.destroy();
+      await sleep(200);
+    }
+  }
+}
+
+// Dead connections alone keep no process alive.
+setInterval(() => {}, 60_000);
+void serve();

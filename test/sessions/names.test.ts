@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { programsBehind } from '../../source/monitor/clients/names.ts';
+import { report } from '../../source/stack/assess.ts';
+import { healthySnapshot, postgres } from '../helpers/snapshots.ts';
+import { session } from './session.ts';
+
+const socket = (name: string, ageS: number, port: number) => ({
+  port,
+  peer: '127.0.0.1:5432',
+  uid: 0,
+  inode: String(port),
+  program: { name, startedS: 1_000 - ageS },
+});
+
+test('a program is known by its port, else by its age; where neither tells, it is not guessed', () => {
+  const sockets = [socket('direct', 900, 1), socket('old', 600, 2), socket('a', 300, 3), socket('b', 290, 4)];
+  const sessions = [
+    session('1', { port: 1 }),
+    ...[500, 100, 90].map((ageS) => session(`${ageS}`, { ageMs: ageS * 1_000 })),
+  ];
+  expect(Object.fromEntries(programsBehind(sessions, sockets, 1_000))).toEqual({
+    1: 'direct',
+    500: 'old',
+    100: 'a or b',
+    90: 'a or b',
+  });
+});
+
+test('reasons name the container behind an address, else the client as it calls itself', () => {
+  const shop = { application: 'JDBC', address: '172.20.0.9' };
+  const held = {
+    old: { ...shop, pid: 7, state: 'active', ms: 960_000 },
+    crowded: {
+      of: 47,
+      by: [
+        { ...shop, connections: 30 },
+        { application: 'cron\u001b[31m', connections: 12 },
+      ],
+    },
+  };
+  const snapshot = postgres('patroni2', { held, connections: 45 })(healthySnapshot());
+  expect(report({ ...snapshot, clients: { [shop.address]: 'shop' } }).verdict.reasons.map(({ text }) => text)).toEqual([
+    'patroni2 (leader) is running out of connections: 45 of 47 are used; shop has 30 and cron has 12',
+    'patroni2 (leader) cannot vacuum what has changed for 16m 00s: so old is a transaction of shop (pid 7)',
+  ]);
+});
