@@ -24,8 +24,6 @@ const flow = [
   'commands',
   'ui',
 ];
-/** Still to be turned round. */
-const upwards: readonly string[] = ['systems/patroni/doctor/checks-streams.ts imports doctor/checks-restarts.ts'];
 
 /** What is one system's, and nobody else's. `find` and `kit` are for all. */
 const ofOneSystem = /^systems\/(?!find\/|kit\/)[^/]+\//;
@@ -63,7 +61,7 @@ test('values flow downwards', () => {
         .filter((target) => flow.indexOf(top(target)) > flow.indexOf(top(file)))
         .map((target) => `${file} imports ${target}`),
     );
-  expect(wrong.sort()).toEqual(upwards);
+  expect(wrong.sort()).toEqual([]);
   expect(files.filter((file) => file.includes('/') && !flow.includes(top(file)))).toEqual([]);
   expect(files.length).toBeGreaterThan(10);
 });

@@ -3,9 +3,9 @@ import { withoutHost } from '../base/topology.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recognise } from '../systems/find/recognise.ts';
 import type { Ailment, Check } from '../systems/kit/check.ts';
+import { causeOf } from '../systems/kit/restart-causes.ts';
 import { systemCalled } from '../systems/systems.ts';
 import { defaultPasswords } from './checks-containers-passwords.ts';
-import { causeOf } from './checks-restarts.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 const unlessChanged =

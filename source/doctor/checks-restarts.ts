@@ -2,7 +2,7 @@ import { clip, plural } from '../base/format.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { Ailment, Check } from '../systems/kit/check.ts';
 import { isLooping } from '../systems/kit/facts-lines.ts';
-import { type RestartCause, restartCauses } from '../systems/kit/restart-causes.ts';
+import { causeOf } from '../systems/kit/restart-causes.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** Containers that end by themselves again and again, with the cause read from what they said last. */
@@ -53,23 +53,4 @@ const shellEnds: Readonly<Record<number, string>> = {
 function endOf(...looks: readonly (Pick<ContainerDetails['container'], 'exitCode'> | undefined)[]): string | null {
   const code = looks.map((look) => look?.exitCode).find((found) => found != null);
   return code === undefined || code === null ? null : (shellEnds[code] ?? `it ends with exit code ${code}`);
-}
-
-/** What a container ended of, by its last lines, oldest first; null: none of the known causes. */
-export function causeOf(
-  lines: readonly string[],
-  causes: readonly RestartCause[] = restartCauses,
-): { readonly cause: string; readonly mend: string; readonly line: string } | null {
-  for (const known of causes) {
-    const line = lines.findLast((each) => known.pattern.test(each));
-    if (line !== undefined)
-      return { cause: filled(known, known.cause, line), mend: filled(known, known.mend, line), line };
-  }
-  return null;
-}
-
-function filled({ pattern }: RestartCause, text: string, line: string): string {
-  const [, ...groups] = pattern.exec(line) ?? [];
-  const filling = groups.find((group) => group !== undefined) ?? '';
-  return text.replace('$1', () => filling).replace(/[: ]+$/, '');
 }

@@ -135,3 +135,22 @@ export const restartCauses: readonly RestartCause[] = [
     source: 'tried',
   },
 ];
+
+/** What a container ended of, by its last lines, oldest first; null: none of the known causes. */
+export function causeOf(
+  lines: readonly string[],
+  causes: readonly RestartCause[] = restartCauses,
+): { readonly cause: string; readonly mend: string; readonly line: string } | null {
+  for (const known of causes) {
+    const line = lines.findLast((each) => known.pattern.test(each));
+    if (line !== undefined)
+      return { cause: filled(known, known.cause, line), mend: filled(known, known.mend, line), line };
+  }
+  return null;
+}
+
+function filled({ pattern }: RestartCause, text: string, line: string): string {
+  const [, ...groups] = pattern.exec(line) ?? [];
+  const filling = groups.find((group) => group !== undefined) ?? '';
+  return text.replace('$1', () => filling).replace(/[: ]+$/, '');
+}

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { causeOf } from '../../../source/doctor/checks-restarts.ts';
-import { restartCauses } from '../../../source/systems/kit/restart-causes.ts';
+import { causeOf, restartCauses } from '../../../source/systems/kit/restart-causes.ts';
 
 type Said = readonly [known: 'seen' | 'source', cause: RegExp, ...lines: string[]];
 

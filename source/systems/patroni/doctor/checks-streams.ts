@@ -1,9 +1,9 @@
 import { clip } from '../../../base/format.ts';
-import { causeOf } from '../../../doctor/checks-restarts.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Ailment, Check } from '../../kit/check.ts';
 import { unstreamed } from '../../kit/facts-lines.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
+import { causeOf } from '../../kit/restart-causes.ts';
 
 const postgres = 'postgresql.org: src/backend';
 
