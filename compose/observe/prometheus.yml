@@ -25,6 +25,8 @@ scrape_configs:
     relabel_configs: [*member]
 
   - job_name: postgres
+    # The exporter logs in anew for each scrape, and PostgreSQL starts a process for each login.
+    scrape_interval: 15s
     metrics_path: /probe
     static_configs: [{ targets: ["patroni1:5432", "patroni2:5432", "patroni3:5432"] }]
     relabel_configs:

@@ -14,6 +14,8 @@ test('of two that watch one notifies; when it is killed the screen goes on, and 
   const metrics = await start();
   const screen = openTerminal({ args: [...ours, '--notify', 'osc777', '--notify', 'webhook'], env });
   onTestFinished(screen.close);
+  await screen.waitFor(/● OK/, 30_000);
+  screen.press('v');
   await screen.waitFor((text) => /watching/.test(text) && /notifies it already/.test(text), 30_000);
 
   const undo = await broken('kill', replica);
@@ -26,6 +28,7 @@ test('of two that watch one notifies; when it is killed the screen goes on, and 
 
   expect(told().filter(({ event }) => event !== 'updated')).toMatchObject([{ event: 'opened' }, { event: 'closed' }]);
   expect(metrics.said() + screen.sent()).not.toContain('s3cret');
-  screen.press('q');
-  expect(await screen.exit).toMatchObject({ code: 0 });
+  screen.press('^C');
+  await screen.exit;
+  expect(screen.leftovers()).toEqual([]);
 });

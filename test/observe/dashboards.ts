@@ -33,7 +33,7 @@ function head(system: string): readonly (readonly Panel[])[] {
       stat(
         'Leader',
         byMember(
-          `${own('member_leader')} == 1 or absent(paws_top_member_leader{member="nobody"}) unless on () ${own('member_leader')} == 1`,
+          `${own('member_leader')} == 1 or on () label_replace(max(${own('member_leader')}), "member", "nobody", "", "")`,
         ),
         'name',
       ),
@@ -74,7 +74,7 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
   patroni: dashboard('Patroni', [
     ...head('patroni'),
     [
-      graph('Commits', byMember(`sum by (member) (${rate('pg_stat_database_xact_commit')})`), 'ops'),
+      graph('Commits', byMember('sum by (member) (rate(pg_stat_database_xact_commit[1m]))'), 'ops'),
       graph('Connections', byMember('sum by (member) (pg_stat_database_numbackends)')),
       graph('Timeline', byMember('patroni_postgres_timeline')),
     ],

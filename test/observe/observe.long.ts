@@ -6,7 +6,7 @@ import { exposition } from '../../source/metrics/exposition.ts';
 import { named } from '../alerts/story.ts';
 import { runCli } from '../helpers/cli.ts';
 import { openTerminal } from '../helpers/pty.ts';
-import { broken, docker, eventually, okReport, ours, project } from '../helpers/stack.ts';
+import { broken, docker, eventually, healthy, ours, project, status } from '../helpers/stack.ts';
 import { familiesAfter } from '../metrics/families.ts';
 import { queries, withoutData } from './prometheus.ts';
 
@@ -23,7 +23,8 @@ beforeAll(async () => {
 afterAll(() => runCli(['down', ...ours]));
 
 test('the stack stays what it is; memory is told, and that there is no Grafana', async () => {
-  const { profile, containers } = await okReport();
+  await healthy();
+  const { profile, containers } = (await status()).report;
   expect([profile, containers.length]).toEqual(['full', 13]);
   expect(said).toMatch(/cannot be pulled.*without Grafana.*observe is up: 4 containers with \d\d+ MB/s);
 });
