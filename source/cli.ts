@@ -102,7 +102,7 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
 
 async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
   const monitor = await watching({ ...flags, project: projectOf(flags) });
-  const { up } = await import('./commands/stack/up.ts');
+  const { up } = await (flags.swarm ? import('./commands/swarm/up.ts') : import('./commands/stack/up.ts'));
   return up({
     ...changing(flags),
     profile: profile ?? null,
@@ -128,7 +128,7 @@ async function withoutEngine(error: unknown, flags: Flags): Promise<number> {
 }
 
 async function down(flags: Flags): Promise<number> {
-  const { down } = await import('./commands/stack/down.ts');
+  const { down } = await (flags.swarm ? import('./commands/swarm/down.ts') : import('./commands/stack/down.ts'));
   return down({ ...changing(flags), volumes: flags.volumes, openMeans: movingMeans(flags) });
 }
 

@@ -11,7 +11,7 @@ import { operated } from './operated.ts';
 
 /** What consoles work with; connected when the first one is opened. */
 export type ConsoleMeans = {
-  readonly engine: Pick<Engine, 'inspect'> & { readonly control: Pick<Engine['control'], 'command'> };
+  readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
   /** Members and the ways to them, surveyed anew at each call, and all containers. */
   readonly survey: () => Promise<{
     readonly access: readonly Access[];
@@ -167,7 +167,7 @@ function consoleOf(
     async run(signal) {
       const startedAt = performance.now();
       try {
-        const argv = execArgv(withoutHost(details.container.name), command);
+        const argv = execArgv(engine.swarm?.has(id) ? id : withoutHost(details.container.name), command);
         const { exitCode } = await toolsFor(id).interactive(argv, { env: command.env, signal });
         return signal.aborted ? { said: null, unread: false } : await end(exitCode, performance.now() - startedAt);
       } catch (error) {

@@ -44,7 +44,11 @@ export type Container = {
   readonly network?: string;
   /** The machine that it is on, where there are several. */
   readonly host?: string;
+  readonly notice?: Notice;
 };
+
+/** What is wrong around a container, by the word of whoever schedules it. */
+export type Notice = { readonly level: 'degraded' | 'unknown'; readonly text: string };
 
 /** Each host may have an `etcd`. No engine takes an `@` in a name. */
 export const atHost = (name: string, host: string): string => `${name}@${host}`;

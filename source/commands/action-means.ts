@@ -76,6 +76,9 @@ export async function composeProject(
   { composeFile, env, project }: Pick<ActionMeansOptions, 'composeFile' | 'env' | 'project'>,
   [container]: readonly ContainerDetails[],
 ): Promise<ComposeProject> {
+  if (container?.labels['com.docker.swarm.task.name'] !== undefined) {
+    throw new StackError('precondition', `"${project}" is a stack of Swarm, which Compose cannot change`);
+  }
   if (composeFile !== null || container === undefined) return openComposeProject({ project, env, composeFile });
   const files = filesBehind(container.labels);
   if (files === null) {

@@ -27,7 +27,7 @@ export const commands: Readonly<Record<string, Command>> = {
     words: '[PROFILE]',
     most: 1,
     fill: 'profile',
-    flags: ['install', 'observe'],
+    flags: ['install', 'swarm', 'observe'],
     does: 'build what is missing, start, wait until healthy',
     more: [
       'PROFILE is minimal, backend, full (the default) or proxy. Run again, it does only what is missing. Interrupted, it goes on from there the next time. With --compose-file it starts a stack of your own.',
@@ -38,7 +38,7 @@ export const commands: Readonly<Record<string, Command>> = {
   down: {
     words: '',
     most: 0,
-    flags: ['volumes'],
+    flags: ['volumes', 'swarm'],
     does: 'stop and remove the stack; --volumes: its data too',
     more: ['Before that, leaders move to the members that every profile has, so that the next start is a quick one.'],
     exits: changing,

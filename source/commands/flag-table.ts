@@ -61,6 +61,7 @@ export const flagTable = {
   timeout: { type: 'number', default: 120, value: 'S', does: 'how many seconds --wait waits at most' },
   volumes: { type: 'boolean', default: false, does: 'remove its data and its secrets, too' },
   markdown: { type: 'boolean', default: false, does: 'as a table in Markdown' },
+  swarm: { type: 'boolean', default: false, does: 'as a stack of Docker Swarm; give a --host for each node' },
   install: {
     type: 'boolean',
     default: false,

@@ -16,9 +16,10 @@ const withoutEngine: readonly (string | null)[] = ['replay', 'keys'];
 export async function withHosts(flags: Flags, command: string | null, env: NodeJS.ProcessEnv): Promise<Flags> {
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !withoutEngine.includes(command);
-  const host = flags.host ?? (isLive && !ofOneHost.includes(command) ? await hostsOfProject(env) : undefined);
+  const host =
+    flags.host ?? (isLive && (flags.swarm || !ofOneHost.includes(command)) ? await hostsOfProject(env) : undefined);
   const named = host === undefined ? [] : hostsIn(host);
-  if (named.length > 1 && ofOneHost.includes(command)) {
+  if (named.length > 1 && ofOneHost.includes(command) && !flags.swarm) {
     throw new StackError('usage', `${command} works on one host at a time: give one --host`);
   }
   const places = host === undefined ? unnamed(env) : named.flatMap((one) => candidates(one, surroundings(env)));

@@ -183,9 +183,9 @@ export const machineChecks: readonly Check[] = [
   },
 ];
 
-/** Nothing is wrong with how they are counted where a busy engine did not answer in time. */
+/** Nothing is wrong with how they are counted where a busy engine did not answer in time, or could not be asked. */
 const isLate = ({ problem }: Pick<Reading<unknown>, 'problem'>): boolean =>
-  problem !== null && ['timeout', 'closed', 'refused', 'no-engine'].includes(problem.kind);
+  problem !== null && ['timeout', 'closed', 'refused', 'no-engine', 'unreachable'].includes(problem.kind);
 
 const olderThan = (major: string, minor: string, than: number, thanMinor: number): boolean =>
   Number(major) < than || (Number(major) === than && Number(minor) < thanMinor);

@@ -41,7 +41,10 @@ export async function readFacts(ground: Ground, journal: Journal, before: Facts)
 /** Whether the engine's kernel delays packets, found out beside a member that runs; the helper's image must be there. */
 export async function readNetem(engine: Engine, project: string): Promise<boolean | null> {
   const running = (await engine.list()).find(
-    ({ container }) => container.project === project && container.state === 'running',
+    ({ container }) =>
+      container.project === project &&
+      container.state === 'running' &&
+      engine.swarm?.refusal(container.id, 'delay') == null,
   );
   return running === undefined ? null : hasNetem(engine.control, running.container.id, project);
 }

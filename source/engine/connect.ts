@@ -24,7 +24,16 @@ const slowMs = 20_000;
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
   const path = listedPath(host);
   if (path !== null) return (await import('./listed.ts')).openListed(path, env);
-  const one = (named: string | null): Promise<Engine> => connectFirst(candidates(named, surroundings(env)), env);
+  const nodes = new Map<string, Engine>();
+  const engine = await connectAll({ host, env }, async (named) => {
+    const one = await connectFirst(candidates(named, surroundings(env)), env);
+    if (one.node !== undefined) nodes.set(one.address, one);
+    return one;
+  });
+  return nodes.size === 0 ? engine : (await import('./swarm/swarm.ts')).swarmEngine(engine, () => [...nodes.values()]);
+}
+
+async function connectAll({ host, env }: Options, one: (named: string | null) => Promise<Engine>): Promise<Engine> {
   const several = hostsIn(host ?? '');
   if (several.length === 1) return one(host);
   const addresses = several.flatMap((named) => candidates(named, surroundings(env)).map(({ address }) => address));
@@ -68,7 +77,7 @@ async function connect(candidate: Candidate, env: Options['env']): Promise<Engin
   const [told, info] = await Promise.all([
     getJson(docker, { what: 'version', path: '/version', deadlineMs }),
     getJson(docker, { what: 'info', path: '/info', deadlineMs }) as Promise<
-      Info & { SecurityOptions?: string[] | null }
+      Info & { SecurityOptions?: string[] | null; Swarm?: { NodeID?: string; ControlAvailable?: boolean } }
     >,
   ]);
   const version = toVersion(told);
@@ -77,6 +86,9 @@ async function connect(candidate: Candidate, env: Options['env']): Promise<Engin
   return dockerEngine(docker, {
     address,
     ...whose,
+    ...(info.Swarm?.NodeID
+      ? { node: { id: info.Swarm.NodeID, manages: info.Swarm.ControlAvailable === true, docker } }
+      : {}),
     rootless: info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
     version: async () => version,
     clientEnvironment: () => clientEnvironment(candidate, line),

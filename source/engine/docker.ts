@@ -23,7 +23,7 @@ const fileLimit = 1024 * 1024;
 /** Podman may keep all that ever happened. */
 const eventsLimit = 16 * fileLimit;
 
-type Connection = Pick<Engine, 'address' | 'local' | 'machine' | 'rootless' | 'version' | 'clientEnvironment'>;
+type Connection = Pick<Engine, 'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'>;
 
 /** The engine behind a dockerode client, as the rest of the program sees it. */
 export function dockerEngine(docker: Docker, connection: Connection): Engine {

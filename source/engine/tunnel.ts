@@ -12,7 +12,12 @@ type Listener = { readonly server: Server; readonly sockets: Set<Socket> };
 const tunnels = new WeakMap<Engine, Map<string, Promise<Tunnel>>>();
 
 /** The local port that leads to `port` inside the container. The same one for every call until the engine is closed. */
-export async function tunnelTo(engine: Engine, containerId: string, port: number): Promise<number> {
+export async function tunnelTo(
+  engine: Engine,
+  containerId: string,
+  port: number,
+  dial = () => engine.exec(containerId, forwardCommand(port)),
+): Promise<number> {
   const open = tunnels.get(engine) ?? new Map<string, Promise<Tunnel>>();
   tunnels.set(engine, open);
   const key = `${containerId}:${port}`;
@@ -21,7 +26,7 @@ export async function tunnelTo(engine: Engine, containerId: string, port: number
   const forget = () => {
     if (open.get(key) === tunnel) open.delete(key);
   };
-  const tunnel = listen(engine, containerId, port, forget);
+  const tunnel = listen(dial, forget);
   open.set(key, tunnel);
   tunnel.catch(forget);
   return (await tunnel).port;
@@ -39,13 +44,13 @@ function close({ server, sockets }: Listener): void {
 }
 
 /** `forget` is called when the container is gone, and the listener with it. */
-function listen(engine: Engine, containerId: string, port: number, forget: () => void): Promise<Tunnel> {
+function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    engine.exec(containerId, forwardCommand(port)).then(
+    dial().then(
       (stream) => connectBoth(socket, stream),
       (error: unknown) => {
         socket.destroy(); // the caller sees a closed connection
@@ -79,20 +84,20 @@ function connectBoth(socket: Socket, stream: Duplex): void {
 }
 
 /**
- * Forwards stdio to a local port with what the container has: bash, socat, or a netcat. In bash the process that the
+ * Forwards stdio to a port with what the container has: bash, socat, or a netcat. In bash the process that the
  * engine waits for reads from the server, so that the exec ends when the server closes; its helper ends it when stdin
  * does. The helper must not hold stdout or stderr: the engine would wait 2 s for it.
  */
-export function forwardCommand(port: number): string[] {
-  const viaBash = `exec 3<>/dev/tcp/127.0.0.1/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;
+export function forwardCommand(port: number, address = '127.0.0.1'): string[] {
+  const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;
   return [
     'sh',
     '-c',
     [
       `if command -v bash >/dev/null; then exec bash -c '${viaBash}'; fi`,
-      `if command -v socat >/dev/null; then exec socat - TCP:127.0.0.1:${port}; fi`,
-      `if command -v nc >/dev/null; then exec nc 127.0.0.1 ${port}; fi`,
-      `exec busybox nc 127.0.0.1 ${port}`,
+      `if command -v socat >/dev/null; then exec socat - TCP:${address}:${port}; fi`,
+      `if command -v nc >/dev/null; then exec nc ${address} ${port}; fi`,
+      `exec busybox nc ${address} ${port}`,
     ].join('\n'),
   ];
 }

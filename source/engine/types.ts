@@ -1,4 +1,5 @@
 import type { Duplex, Readable } from 'node:stream';
+import type Docker from 'dockerode';
 import type { Problem } from '../base/errors.ts';
 import type { Container, Member, Topology, Via } from '../base/topology.ts';
 import type { UsageClaim } from '../base/usage.ts';
@@ -216,6 +217,15 @@ export type Hosts = {
   at(address: string): Promise<Engine | null>;
 };
 
+/** What is different about containers that are tasks of a swarm. */
+export type Swarm = {
+  has(containerId: string): boolean;
+  /** Why a fault of this kind can't be done to it, or not be undone; null: it can. */
+  refusal(containerId: string, deed: string): string | null;
+  /** For a port that no connected engine publishes. Addresses on an overlay network can be dialled from inside it only. */
+  endpoint(details: ContainerDetails, port: number): Promise<Endpoint | null>;
+};
+
 /** The container engine. Every call has a deadline and throws StackError; none retries. */
 export type Engine = {
   /** `unix:///var/run/docker.sock`, `tcp://…`: what it is connected to. */
@@ -224,6 +234,9 @@ export type Engine = {
   readonly local: boolean;
   readonly machine: EngineMachine;
   readonly hosts?: Hosts;
+  /** Of a single engine in swarm mode. */
+  readonly node?: { readonly id: string; readonly manages: boolean; readonly docker: Docker };
+  readonly swarm?: Swarm;
   /** Variables that point the docker and podman commands at it. */
   clientEnvironment(): Promise<Readonly<Record<string, string>>>;
   /** Members that were told instead of found: there are no containers. */

@@ -12,8 +12,20 @@ type Box = Snapshot['containers'][number];
 export function assessContainers(snapshot: Snapshot): { rows: readonly ContainerRow[]; reasons: readonly Reason[] } {
   const members = new Set(systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.container)));
   const others = snapshot.containers.filter((box) => !members.has(box.name));
-  return { rows: snapshot.containers.map((box) => row(box, snapshot.at)), reasons: reasonsOf(others) };
+  return {
+    rows: snapshot.containers.map((box) => row(box, snapshot.at)),
+    reasons: [...reasonsOf(others), ...noticesOf(snapshot.containers)],
+  };
 }
+
+/** Each once, with those that it keeps from running. */
+const noticesOf = (boxes: readonly Box[]): readonly Reason[] =>
+  [...Map.groupBy(boxes, ({ notice }) => notice?.text).values()].flatMap((group) => {
+    const notice = group[0]?.notice;
+    if (notice === undefined) return [];
+    const whose = notice.level === 'degraded' ? ` (${list(group.map(labelOf))})` : '';
+    return because('containers', notice.level, null, `${plain(notice.text)}${whose}`);
+  });
 
 /** What to call a container: its service, its name, or the beginning of its id. */
 export const labelOf = (box: { readonly service: string | null; readonly name: string; readonly id: string }): string =>

@@ -94,7 +94,14 @@ function labelFor(
   if (known !== undefined) return labelOf(known);
   const isOneOff = attributes['com.docker.compose.oneoff']?.toLowerCase() === 'true';
   if (project === null || project !== stack || isOneOff) return null;
-  return labelOf({ service: attributes['com.docker.compose.service'] ?? null, name, id: containerId });
+  return labelOf({
+    service:
+      attributes['com.docker.swarm.service.name']?.replace(`${attributes['com.docker.stack.namespace']}_`, '') ??
+      attributes['com.docker.compose.service'] ??
+      null,
+    name,
+    id: containerId,
+  });
 }
 
 /** As it is told when it happens, to a container that ran; that one is removed the engine tells only here. */

@@ -16,6 +16,7 @@ import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { observerOf } from '../../systems/find/graphs.ts';
 import { composeProject } from '../action-means.ts';
 import { stopWatcher } from '../metrics/watcher.ts';
+import { refuseStack } from '../swarm/down.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { homeFirst } from './down-home.ts';
 import { createProgress, type Output, type Progress } from './progress.ts';
@@ -74,6 +75,7 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
   const tools = engineTools(engine, options);
   const own = await openComposeProject(options);
   if (own.own) await endObserving(options, own.name, tools.cli, progress);
+  if (engine.swarm !== undefined) await refuseStack(tools.cli, own.name, options.volumes);
   const left = () => resources(tools.cli, own.name);
   const before = await left();
   if (count(before, options.volumes) === 0) {

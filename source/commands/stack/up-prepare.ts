@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { volumesOf } from '../../actions/profile/roster.ts';
+import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
   type BaseTree,
@@ -44,6 +45,9 @@ export async function check(
 ): Promise<boolean> {
   const { project, progress, setup } = given;
   const containers = await twice(setup.engine.list);
+  if (containers.some(({ container }) => container.project === project.name && setup.engine.swarm?.has(container.id))) {
+    throw new StackError('precondition', `"${project.name}" is a stack of Swarm: add --swarm`);
+  }
   if (project.own) {
     const source = await ensureSecrets({
       file: project.file,

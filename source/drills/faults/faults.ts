@@ -42,6 +42,8 @@ export async function prepareFault(fault: Fault, target: Target, ground: FaultGr
     return { undo: (await request.undo?.(target)) ?? [], inject: () => timed(() => request.run(target)) };
   }
   await mustRun(engine, target);
+  const refusal = engine.swarm?.refusal(container, fault.kind);
+  if (refusal != null) throw new StackError('precondition', refusal);
   const host = hostCutBy(fault);
   if (host !== null) return prepareHostCut(host, target, ground);
   if (changesNetwork(fault)) {

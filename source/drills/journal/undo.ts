@@ -41,7 +41,10 @@ async function mend(
   switch (undo.op) {
     case 'start':
       if (!stands.has(state)) return null;
-      return did(control.start(container), `${name} started`);
+      return did(
+        control.start(container),
+        ground.engine.swarm?.has(container) ? `${name} is left to Swarm, which replaces it` : `${name} started`,
+      );
     case 'end':
       return did(control.kill(container), `${name} ended`);
     case 'unpause':

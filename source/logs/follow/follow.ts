@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import type { Engine, LogRange, LogStream } from '../../engine/types.ts';
 import { assembler } from '../assemble.ts';
 import type { Moment, Sink } from '../types.ts';
-import { bookmark } from './follow-bookmark.ts';
+import { bookmark, isBefore } from './follow-bookmark.ts';
 import { repeatsOf } from './follow-repeats.ts';
 import type { Flow, Turns } from './follow-turns.ts';
 
@@ -40,6 +40,8 @@ type Options = {
 /** Hands on each line of a container once, however often its stream ends or breaks. */
 export function followContainer({ id, source, first, sink, tracker, turns, now }: Options): Follower {
   const place = bookmark(first.tail);
+  /** The first line that was handed on, where a tail begins. */
+  let head: { readonly at: Moment; readonly text: Buffer } | null = null;
   let held = false;
   let flow: Flow | null = null;
   const entryOf = { out: tracker(), err: tracker() };
@@ -69,6 +71,8 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
       return;
     }
     place.rewind();
+    // Podman 4.3 and 5.4 stamp whole seconds: read again from that of a tail's first line, the lines before it come too.
+    let sought = opened.stampsParts && first.tail !== undefined ? head : null;
     const isRepeated = { out: repeatsOf(), err: repeatsOf() };
     const lines = assembler({
       ...opened,
@@ -76,6 +80,11 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
       written(kind, at, text, cut) {
         // Podman stamps what it has read at once with one time, and reads its files in another way.
         if (!opened.stampsParts && isRepeated[kind](at, text)) return;
+        // Swarm's logs of a task take no `until`.
+        if (first.until !== undefined && isBefore(first.until, at)) return;
+        if (sought !== null && !isBefore(sought.at, at) && !sought.text.equals(text)) return;
+        sought = null;
+        head ??= { at, text: Buffer.from(text) };
         if (place.take(at)) sink({ source, kind, at, entry: entryOf[kind](text, at), text, cut });
       },
     });

@@ -149,15 +149,16 @@ async function reach(
   return { way, place: { port: door?.port ?? null, shared, cluster: find.cluster?.(config) } };
 }
 
-/** While Compose replaces a container, the old and the new one stand for the same place for a moment: the newer counts. */
+/** While Compose or Swarm replaces a container, the old and the new one stand for the same place for a moment: the newer counts. */
 function withoutReplaced({ name, containers }: Group): Group {
   const places = new Map<string, Group['containers'][number]>();
   const age = (entry: Group['containers'][number]) => entry.details.container.startedAt ?? 0;
   for (const entry of containers) {
-    const { id } = entry.details.container;
+    const { id, name: own } = entry.details.container;
+    const alone = entry.details.labels['com.docker.swarm.task.name'] === undefined ? id : own;
     const service = serviceAt(entry.details.container);
     const number = entry.details.labels['com.docker.compose.container-number'];
-    const place = service === null || number === undefined ? id : `${service} ${number}`;
+    const place = service === null || number === undefined ? alone : `${service} ${number}`;
     const other = places.get(place);
     if (other === undefined || age(entry) > age(other)) places.set(place, entry);
   }

@@ -7,6 +7,9 @@ import type { ContainerDetails, Endpoint, Engine } from '../../engine/types.ts';
  */
 export async function endpointOf(engine: Engine, details: ContainerDetails, port: number): Promise<Endpoint | null> {
   const own = engine.hosts?.of(details.container.id) ?? engine;
+  if (engine.swarm?.has(details.container.id)) {
+    return (await publishedEndpoint(own, details, port)) ?? engine.swarm.endpoint(details, port);
+  }
   return (
     (await publishedEndpoint(own, details, port)) ??
     (await addressEndpoint(own, details, port)) ??

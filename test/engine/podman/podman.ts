@@ -22,7 +22,7 @@ async function install(machine: Machine, suite: string): Promise<void> {
   const wanted = /^(paws-top\/((etcd|patroni|redis|backend):latest|base:trixie)|debian:trixie-slim)$/;
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
   await loadImages(
-    machine.inside('podman', 'load'),
+    machine.inside(...plainShell('podman load', 'dev')),
     tags.filter((tag) => wanted.test(tag)),
   );
 }
@@ -36,17 +36,20 @@ export function testPodman(version: string, suite: string): void {
   }, patienceMs);
   afterAll(() => machine.end());
 
-  describe.each(['root', 'dev'])(`Podman ${version} as %s`, { timeout: patienceMs }, (user) => {
+  // Root takes the images that dev has built: its own builds raise the limit of open files, which not every host allows.
+  describe.each(['dev', 'root'])(`Podman ${version} as %s`, { timeout: patienceMs }, (user) => {
     const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
     const status = async (): Promise<Report> => JSON.parse(await sh('paws-top status --json --wait'));
     const addresses = (): Promise<string> =>
       sh(`podman inspect --format '{{.Name}} {{.NetworkSettings.Networks.paws.IPAddress}}' $(podman ps -aq) | sort`);
 
     beforeAll(async () => {
-      if (user !== 'root') {
+      if (user === 'root') {
         const names = `$(podman images --filter dangling=false --format '{{.Repository}}:{{.Tag}}')`;
-        await machine.sh(`podman save --multi-image-archive ${names} >/var/lib/containers/images.tar`);
-        await sh('podman load --input /var/lib/containers/images.tar');
+        await machine.run(
+          ...plainShell(`podman save --multi-image-archive ${names} >/var/lib/containers/dev/images.tar`, 'dev'),
+        );
+        await sh('podman load --input /var/lib/containers/dev/images.tar');
       }
       await machine.start(...plainShell('exec podman system service --time 0', user));
       await eventually(() => sh('podman --remote ps'), 60_000);

@@ -31,6 +31,19 @@ function followed(engine: Pick<Engine, 'logs'>, first: First = {}, heard: (count
   return { follower, texts, attach };
 }
 
+test('a tail that begins in the middle of a second is not doubled where stamps are whole seconds', async () => {
+  const wrote = ['a', 'b', 'c', 'd'];
+  const logs: Engine['logs'] = async (_, { tail = wrote.length }) => {
+    const frames = wrote.slice(-tail).map((text) => frame('out', Buffer.from(`2026-12-25T00:18:22Z ${text}\n`)));
+    return { stream: new PassThrough().end(Buffer.concat(frames)), framed: true, stampsParts: true };
+  };
+  const { texts, attach } = followed({ logs }, { tail: 2 });
+  await attach().ended;
+  wrote.push('e');
+  await attach().ended;
+  expect(texts).toEqual(['c', 'd', 'e']);
+});
+
 const steps = fc.array(
   fc.oneof(
     {

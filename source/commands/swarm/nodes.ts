@@ -1,0 +1,87 @@
+import { StackError } from '../../base/errors.ts';
+import { type ComposeProject, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
+import { connectEngine } from '../../engine/connect.ts';
+import type { Run } from '../../engine/run.ts';
+import { engineTools } from '../../engine/setup/setup.ts';
+import type { Node } from '../../engine/swarm/manager.ts';
+import type { Engine } from '../../engine/types.ts';
+import { createProgress, type Progress } from '../stack/progress.ts';
+import type { UpOptions } from '../stack/up.ts';
+import { untilAborted } from '../until-aborted.ts';
+
+export type SwarmOptions = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
+
+/** A node whose engine was named. */
+export type Connected = {
+  readonly engine: Engine;
+  readonly cli: Run;
+  /** The lines that a docker command prints there. @throws StackError `rejected` */
+  readonly docker: (...argv: readonly string[]) => Promise<string[]>;
+};
+
+export type Ground = {
+  readonly project: ComposeProject;
+  readonly progress: Progress;
+  /** The whole swarm. */
+  readonly engine: Engine;
+  readonly manager: Connected;
+  readonly connected: readonly Connected[];
+  readonly nodes: readonly Node[];
+};
+
+/** What swarm.yaml holds the first, second and third member of each system to. */
+export const placeLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
+export const hasLabel = ({ Spec }: Node, label: string): boolean => Spec.Labels?.[label] === 'true';
+
+/** The words that list a stack's services, volumes or networks. */
+export const listing = (kind: string, stack: string): string[] => [
+  ...[kind, 'ls', '--quiet', '--filter'],
+  `label=com.docker.stack.namespace=${stack}`,
+];
+
+/** Runs a command on the swarm. Returns its exit code; throws what `up` throws. */
+export async function onSwarm(options: SwarmOptions, work: (ground: Ground) => Promise<number>): Promise<number> {
+  const { env, stderr, signal, color } = options;
+  if (options.composeFile !== null) {
+    throw new StackError('usage', '--swarm is for the shipped stack: deploy your own with docker stack deploy');
+  }
+  const project = await openComposeProject(options);
+  const progress = createProgress({ output: stderr, env, color });
+  const connect = (engine: Engine): Connected => {
+    const { cli } = engineTools(engine, { env });
+    const docker = async (...argv: readonly string[]) =>
+      requireSuccess(await cli(argv, { signal, timeoutMs: 600_000 }), `docker ${argv.slice(0, 2).join(' ')}`)
+        .stdout.split('\n')
+        .filter(Boolean);
+    return { engine, cli, docker };
+  };
+  let engine: Engine | undefined;
+  try {
+    return await untilAborted(signal, async () => {
+      engine = await connectEngine(options);
+      const connected = ((await engine.hosts?.all()) ?? [engine]).map(connect);
+      const manager = connected.find((one) => one.engine.node?.manages);
+      if (manager === undefined) {
+        throw new StackError(
+          'precondition',
+          'this engine manages no swarm: run docker swarm init, or name a manager with --host',
+        );
+      }
+      const ids = await manager.docker('node', 'ls', '--quiet');
+      const nodes: Node[] = JSON.parse((await manager.docker('node', 'inspect', ...ids)).join(''));
+      return work({ project, progress, engine, manager, connected, nodes });
+    });
+  } catch (error) {
+    progress.close('failed');
+    if (signal?.aborted) {
+      stderr.write('interrupted; the same command goes on from here\n');
+      return 130;
+    }
+    if (!(error instanceof StackError) || !['precondition', 'rejected', 'timeout'].includes(error.kind)) throw error;
+    stderr.write(`${error.message}\n`);
+    return 1;
+  } finally {
+    progress.close('done');
+    engine?.close();
+  }
+}

@@ -1,0 +1,126 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { StackError } from '../../base/errors.ts';
+import { list, plural } from '../../base/format.ts';
+import { composeOf, requireSuccess } from '../../engine/compose/compose.ts';
+import { servicesOf } from '../../engine/compose/compose-file.ts';
+import { imageStates } from '../../engine/compose/images.ts';
+import { ensureSecrets, secretsFile } from '../../engine/compose/secrets.ts';
+import { readEnvFile } from '../../engine/env-file.ts';
+import { ensureEngine } from '../../engine/setup/setup.ts';
+import type { Node } from '../../engine/swarm/manager.ts';
+import { isTask } from '../../engine/swarm/slots.ts';
+import { nodeName } from '../../engine/swarm/task.ts';
+import type { UpOptions } from '../stack/up.ts';
+import { build } from '../stack/up-prepare.ts';
+import { awaitHealth } from '../stack/up-wait.ts';
+import { type Ground, hasLabel, listing, onSwarm, placeLabels } from './nodes.ts';
+
+const profile = 'full';
+
+/** `up --swarm`: secrets, images on every connected node, a node for each member, swarm.yaml, and the wait until all is well. */
+export function up(options: UpOptions): Promise<number> {
+  if ((options.profile ?? profile) !== profile) throw new StackError('usage', `--swarm has one profile: ${profile}`);
+  if (options.observe)
+    throw new StackError('usage', '--observe needs Compose; for a swarm there is `paws-top metrics`');
+  return onSwarm(options, async (ground) => {
+    const { project, progress, manager } = ground;
+    const secrets = await secretsOf(options, ground);
+    const images = await imagesOf(options, ground);
+    await spread(images, ground);
+    await place(images, ground);
+    progress.step('deploy');
+    const file = join(project.folder, 'swarm.yaml');
+    const ids = images.map(({ name, id }) => [`PAWS_${name.replace(/^.*\/|:.*$/g, '').toUpperCase()}_IMAGE`, id]);
+    const env = { ...secrets, ...project.variables, ...Object.fromEntries(ids) };
+    const deploy = ['stack', 'deploy', '--resolve-image', 'never', '--compose-file', file, project.name];
+    requireSuccess(
+      await manager.cli(deploy, { env, signal: options.signal, timeoutMs: 300_000 }),
+      'docker stack deploy',
+    );
+    const services = servicesOf(project.file, profile);
+    progress.done(plural(services.length, 'service'));
+    if (!(await awaitHealth({ ...options, ...ground, cli: manager.cli, services }))) return 1;
+    options.stderr.write(`${project.name} is up: ${services.length} tasks\n`);
+    return 0;
+  });
+}
+
+async function secretsOf({ env }: UpOptions, { project, engine, manager }: Ground): Promise<object> {
+  const { name, file, variables: given } = project;
+  const containers = (await engine.list()).filter(({ container }) => container.project === name);
+  if (!containers.every(isTask)) {
+    throw new StackError(
+      'precondition',
+      `"${name}" runs under Compose: run paws-top down first, or give another --project`,
+    );
+  }
+  await ensureSecrets({
+    file,
+    project: name,
+    env,
+    given,
+    containers,
+    volumes: () => manager.docker(...listing('volume', name)),
+  });
+  return file.requiredVariables.every((one) => one in given) ? {} : readEnvFile(secretsFile(env, name), env);
+}
+
+type Images = readonly { readonly name: string; readonly id: string }[];
+
+/** On the manager, built where they are not current. */
+async function imagesOf(options: UpOptions, { project, progress, manager }: Ground): Promise<Images> {
+  const images = await imageStates({ project, services: servicesOf(project.file, profile), cli: manager.cli });
+  const outdated = images.filter(({ state }) => state !== 'current');
+  if (outdated.length > 0) {
+    const setup = await ensureEngine({ ...options, say: progress.note, connect: async () => manager.engine });
+    const compose = composeOf(setup.run, { ...setup.compose, project, env: options.env, profiles: [profile] });
+    await build({ ...options, project, profile, progress, setup }, compose, outdated, null);
+  }
+  const ids = await manager.docker('image', 'inspect', '--format', '{{.Id}}', ...images.map(({ name }) => name));
+  return images.map(({ name }, index) => ({ name, id: ids[index] ?? name }));
+}
+
+/** There is no registry between the nodes, so images go by way of this machine. */
+async function spread(images: Images, { manager, connected, progress }: Ground): Promise<void> {
+  for (const { docker, engine } of connected) {
+    const there = await docker('image', 'ls', '--quiet', '--no-trunc');
+    const lacking = images.flatMap(({ name, id }) => (there.includes(id) ? [] : name));
+    if (lacking.length === 0) continue;
+    progress.step('copy');
+    const folder = await mkdtemp(join(tmpdir(), 'paws-top-images-'));
+    try {
+      await manager.docker('image', 'save', '--output', join(folder, 'images.tar'), ...lacking);
+      await docker('image', 'load', '--input', join(folder, 'images.tar'));
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+    progress.done(`${plural(lacking.length, 'image')} to ${engine.machine.name}`);
+  }
+}
+
+/** A label stays where it is, for the data is there. A new one goes to the node that has the fewest, a connected one first. */
+async function place(images: Images, { nodes, manager, connected, progress }: Ground): Promise<void> {
+  progress.step('nodes');
+  const rank = ({ ID }: Node): number =>
+    connected.findIndex(({ engine }) => engine.node?.id === ID) + 1 || nodes.length + 1;
+  const places = placeLabels.map((label) => nodes.find((node) => hasLabel(node, label)));
+  const load = (node: Node): number => places.filter((one) => one === node).length;
+  for (const [index, label] of placeLabels.entries()) {
+    if (places[index] !== undefined) continue;
+    const [best] = nodes
+      .filter(({ Spec, Status }) => Spec.Availability === 'active' && Status.State === 'ready')
+      .sort((a, b) => load(a) - load(b) || rank(a) - rank(b));
+    if (best === undefined) throw new StackError('precondition', 'no node takes tasks: docker node ls says why');
+    await manager.docker('node', 'update', '--label-add', `${label}=true`, best.ID);
+    places[index] = best;
+  }
+  const unasked = nodes.filter((node) => load(node) > 0 && rank(node) > nodes.length).map(nodeName);
+  if (unasked.length > 0) {
+    progress.note(
+      `${list(unasked)} must have the manager's ${images.length} images; a --host for each node has them copied`,
+    );
+  }
+  progress.done(places.map((node) => node && nodeName(node)).join(', '));
+}

@@ -1,0 +1,75 @@
+import { PassThrough } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Engine, EngineEvent } from '../types.ts';
+import { type Slot, slotName } from './slots.ts';
+import { taskLabel } from './task.ts';
+import type { View } from './view.ts';
+
+const pollMs = 1_000;
+const slowestMs = 5_000;
+
+/** The engines' own events, and what changes among the tasks: of those Docker has no events, so the manager is polled. */
+export async function* eventsOf(
+  engine: Engine,
+  view: View,
+  stopped: AbortSignal,
+  opened: () => void,
+): AsyncGenerator<EngineEvent> {
+  const ended = new AbortController();
+  const signal = AbortSignal.any([stopped, ended.signal]);
+  const all = new PassThrough({ objectMode: true, signal });
+
+  async function listen(): Promise<void> {
+    for await (const event of engine.events(signal, opened)) all.write(ofSlot(event));
+  }
+
+  async function poll(): Promise<void> {
+    const [{ ms: aheadMs }] = await Promise.all([engine.skew(), view.list()]);
+    let [before, tookMs] = [view.slots(), 0];
+    for (;;) {
+      // A large swarm is asked less often, and so is one without services.
+      await sleep(before.length === 0 ? slowestMs : Math.min(slowestMs, Math.max(pollMs, 10 * tookMs)), undefined, {
+        signal,
+      });
+      const begun = performance.now();
+      await view.refresh();
+      tookMs = performance.now() - begun;
+      for (const event of changes(before, view.slots(), Date.now() + aheadMs)) all.write(event);
+      before = view.slots();
+    }
+  }
+
+  Promise.all([listen(), poll()]).catch((error: Error) => all.destroy(error));
+  try {
+    yield* all;
+  } catch (error) {
+    if (!stopped.aborted) throw error;
+  } finally {
+    ended.abort();
+  }
+}
+
+/** Swarm makes a container long before it starts it, and removes it long after its end: for the slot neither is news. */
+export function ofSlot(event: EngineEvent): EngineEvent {
+  const task = event.attributes[taskLabel];
+  if (task === undefined) return { ...event, name: event.name.replace(/(\.\w+)\.[a-z\d]{25}(@.*)?$/, '$1') };
+  return { ...event, name: slotName(task), action: /^(create|destroy)$/.test(event.action) ? 'update' : event.action };
+}
+
+/** In the words that a node's own engine would have; `update` has the container looked at again, and tells nothing. */
+export function changes(before: readonly Slot[], after: readonly Slot[], at: number): EngineEvent[] {
+  const byId = (slots: readonly Slot[]) => new Map(slots.map((slot) => [slot.details.container.id, slot]));
+  const [old, current] = [byId(before), byId(after)];
+  const told = ({ details: { container } }: Slot, action: string): EngineEvent => {
+    const { id: containerId, name, project, exitCode } = container;
+    return { containerId, name, project, action, at, attributes: action === 'die' ? { exitCode: `${exitCode}` } : {} };
+  };
+  const changed = [...current].flatMap(([id, slot]) => {
+    const [was, is] = [old.get(id)?.details, slot.details];
+    if (JSON.stringify(was) === JSON.stringify(is)) return [];
+    const { state } = is.container;
+    if (slot.near || state === was?.container.state) return told(slot, 'update');
+    return told(slot, state === 'running' ? 'start' : state === 'exited' ? 'die' : 'update');
+  });
+  return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : told(slot, 'update')))];
+}

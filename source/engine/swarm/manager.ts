@@ -1,0 +1,139 @@
+import type Docker from 'dockerode';
+import { StackError } from '../../base/errors.ts';
+import { getJson, getStream, isNotFound } from '../request.ts';
+import type { Engine, LogRange, LogStream } from '../types.ts';
+
+// Answers of GET /tasks, /services, /nodes and /images/NAME/json as far as they are read, as Docker 20.10 gives them.
+type Labels = Readonly<Record<string, string>>;
+type Target = { readonly File?: { readonly Name: string } };
+export type Task = {
+  readonly ID: string;
+  readonly CreatedAt: string;
+  readonly ServiceID: string;
+  /** Absent in a global service, which has one task on each node. */
+  readonly Slot?: number;
+  readonly NodeID?: string;
+  readonly DesiredState: string;
+  readonly Spec: {
+    readonly ContainerSpec?: Partial<{
+      Image: string;
+      Labels: Labels;
+      Command: readonly string[];
+      Args: readonly string[];
+      Env: readonly string[];
+      Hostname: string;
+      TTY: boolean;
+      Configs: readonly (Target & { readonly ConfigID: string })[];
+      Secrets: readonly (Target & { readonly SecretID: string })[];
+    }>;
+    readonly Resources?: { readonly Limits?: { readonly MemoryBytes?: number } };
+    readonly RestartPolicy?: { readonly Condition?: string };
+    readonly Networks?: readonly { readonly Target: string; readonly Aliases?: readonly string[] }[];
+  };
+  readonly Status: {
+    readonly Timestamp: string;
+    readonly State: string;
+    readonly Err?: string;
+    readonly ContainerStatus?: { readonly ContainerID?: string; readonly ExitCode?: number };
+    readonly PortStatus?: {
+      readonly Ports?: readonly { Protocol: string; TargetPort: number; PublishedPort: number }[];
+    };
+  };
+  readonly NetworksAttachments?: readonly {
+    readonly Network: { readonly ID: string; readonly Spec: { readonly Name: string; readonly Ingress?: boolean } };
+    readonly Addresses?: readonly string[];
+  }[];
+};
+export type Service = {
+  readonly ID: string;
+  readonly Spec: { readonly Name: string };
+  readonly Endpoint?: { readonly VirtualIPs?: readonly { readonly NetworkID: string; readonly Addr?: string }[] };
+};
+export type Node = {
+  readonly ID: string;
+  readonly Spec: { readonly Availability: string; readonly Labels?: Labels };
+  readonly Description: { readonly Hostname?: string };
+  readonly Status: { readonly State: string; readonly Addr?: string };
+  readonly ManagerStatus?: { readonly Addr: string };
+};
+export type Image = {
+  readonly RepoTags?: readonly string[] | null;
+  readonly Config?: Partial<{
+    Entrypoint: readonly string[] | null;
+    Cmd: readonly string[] | null;
+    Env: readonly string[] | null;
+    Labels: Labels | null;
+    ExposedPorts: Readonly<Record<string, unknown>> | null;
+  }>;
+};
+
+/** What a manager knows of all nodes. Of the images, those that it has itself. */
+export type SwarmState = {
+  readonly tasks: readonly Task[];
+  readonly services: readonly Service[];
+  readonly nodes: readonly Node[];
+  readonly images: Readonly<Record<string, Image>>;
+};
+
+export const noState: SwarmState = { tasks: [], services: [], nodes: [], images: {} };
+
+export type Manager = {
+  state(before: SwarmState): Promise<SwarmState>;
+  config(id: string): Promise<string>;
+  logs(task: Task, range: LogRange, signal: AbortSignal): Promise<LogStream>;
+};
+
+const deadlineMs = 3_000;
+
+/** Whichever of these engines manages the swarm and answers. Each call throws StackError where none does. */
+export function managerAmong(engines: () => readonly Engine[]): Manager {
+  let lastGood: Docker | undefined;
+
+  async function ask<T>(question: (docker: Docker) => Promise<T>): Promise<T> {
+    const managers = engines().flatMap(({ node }) => (node?.manages ? node.docker : []));
+    let failure = new StackError('precondition', 'this node is a worker; name a manager with --host');
+    for (const docker of managers.toSorted((a, b) => Number(b === lastGood) - Number(a === lastGood))) {
+      try {
+        const answer = await question(docker);
+        lastGood = docker;
+        return answer;
+      } catch (error) {
+        if (!(error instanceof StackError) || isNotFound(error)) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  const get = <T>(path: string): Promise<T> =>
+    ask((docker) => getJson(docker, { what: 'ask the swarm', path, deadlineMs }) as Promise<T>);
+
+  const imageCalled = (name: string): Promise<Image> =>
+    get<Image>(`/images/${name}/json`).catch((error: unknown) => {
+      if (isNotFound(error)) return {};
+      throw error;
+    });
+
+  return {
+    async state(before) {
+      const [tasks, services, nodes] = await Promise.all([
+        get<Task[]>('/tasks'),
+        get<Service[]>('/services'),
+        get<Node[]>('/nodes'),
+      ]);
+      const names = [...new Set(tasks.flatMap(({ Spec }) => Spec.ContainerSpec?.Image ?? []))];
+      const images = await Promise.all(
+        names.map(async (name) => [name, before.images[name] ?? (await imageCalled(name))]),
+      );
+      return { tasks, services, nodes, images: Object.fromEntries(images) };
+    },
+    config: async (id) =>
+      Buffer.from((await get<{ Spec: { Data: string } }>(`/configs/${id}`)).Spec.Data, 'base64').toString(),
+    async logs({ ID, Spec }, range, signal) {
+      const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
+      const call = { what: 'read logs', path: `/tasks/${ID}/logs`, query, deadlineMs };
+      const stream = await ask((docker) => getStream(docker, call, signal));
+      return { stream, framed: Spec.ContainerSpec?.TTY !== true, stampsParts: false };
+    },
+  };
+}

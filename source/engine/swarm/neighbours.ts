@@ -1,0 +1,68 @@
+import { posix } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { StackError } from '../../base/errors.ts';
+import { systemLabel } from '../../base/topology.ts';
+import { forwardCommand } from '../tunnel.ts';
+import type { Engine } from '../types.ts';
+import type { Manager } from './manager.ts';
+import type { Slot } from './slots.ts';
+import type { View } from './view.ts';
+
+/** What is had of a task on another node by way of tasks on a node that is connected. */
+export type Neighbours = {
+  canDial(slot: Slot): boolean;
+  dial(slot: Slot, port: number): Promise<Duplex>;
+  /** Its configs and secrets; no other file. */
+  readFile(slot: Slot, path: string): Promise<string>;
+};
+
+export function neighboursIn(view: View, engine: Engine, manager: Manager): Neighbours {
+  /** Images that have nothing to forward with. */
+  const unfit = new Set<string>();
+  const running = (): readonly Slot[] =>
+    view.slots().filter(({ near, details }) => near && details.container.state === 'running');
+
+  /** Best first. A connection ends with the neighbour, so that should not be who is broken together with the member. */
+  function waysTo({ details: target }: Slot) {
+    const ways = running().flatMap(({ details: { container, networks, labels } }) => {
+      const address = target.networks.find(({ name }) => networks.some((own) => own.name === name))?.address;
+      if (address == null || unfit.has(container.image) || container.project !== target.container.project) return [];
+      const risk = labels[systemLabel] === 'backend' ? 0 : container.image === target.container.image ? 2 : 1;
+      return { container, address, risk };
+    });
+    return ways.sort((a, b) => a.risk - b.risk);
+  }
+
+  const secretsOf = ({ task }: Slot) =>
+    (task?.Spec.ContainerSpec?.Secrets ?? []).map(({ SecretID, File }) => ({
+      id: SecretID,
+      path: posix.resolve('/run/secrets', File?.Name ?? ''),
+    }));
+
+  return {
+    canDial: (slot) => waysTo(slot).length > 0,
+    async dial(slot, port) {
+      const [way] = waysTo(slot);
+      if (way === undefined)
+        throw new StackError('unreachable', 'no task on a connected node shares a network with it');
+      return engine.exec(way.container.id, forwardCommand(port, way.address), {
+        onExit: (code) => void ((code === 126 || code === 127) && unfit.add(way.container.image)),
+      });
+    },
+    async readFile(slot, path) {
+      const config = slot.task?.Spec.ContainerSpec?.Configs?.find(
+        ({ File }) => posix.resolve('/', File?.Name ?? '') === path,
+      );
+      if (config !== undefined) return manager.config(config.ConfigID);
+      // The manager never gives a secret away.
+      const secret = secretsOf(slot).find((one) => one.path === path);
+      for (const other of running()) {
+        const same = secretsOf(other).find(({ id }) => id === secret?.id);
+        if (same === undefined) continue;
+        const { exitCode, output } = await engine.control.command(other.details.container.id, ['cat', same.path]);
+        if (exitCode === 0) return output;
+      }
+      throw new StackError('rejected', `${path} is on another node`);
+    },
+  };
+}

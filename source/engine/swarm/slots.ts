@@ -1,0 +1,107 @@
+import type { Notice } from '../../base/topology.ts';
+import type { ContainerDetails } from '../types.ts';
+import type { Node, SwarmState, Task } from './manager.ts';
+import { detailsOf, networksOf, nodeName, type Placed, serviceLabel, taskLabel, taskName } from './task.ts';
+
+/** One replica of a service. Its tasks come and go; it has the name that stays, `shop_db.1`, and is its newest task. */
+export type Slot = {
+  readonly details: ContainerDetails;
+  /** Absent while no manager has told of it. */
+  readonly task: Task | undefined;
+  /** Its node's engine is connected. */
+  readonly near: boolean;
+  /** Swarm runs it, or has a task ready to take its place. */
+  readonly wanted: boolean;
+};
+
+type Candidate = { readonly details: ContainerDetails; readonly placed: Placed | undefined; readonly near: boolean };
+
+export const isTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
+export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
+
+/** `containers`: those of tasks, from the engines that are connected. `blind`: why no manager tells how things are now. */
+export function slotsOf(containers: readonly ContainerDetails[], state: SwarmState, blind: string | null): Slot[] {
+  const services = new Map(state.services.map((service) => [service.ID, service]));
+  const nodes = new Map(state.nodes.map((node) => [node.ID, node]));
+  const tasks = new Map<string, Candidate>();
+  for (const task of state.tasks) {
+    const service = services.get(task.ServiceID);
+    const image = task.Spec.ContainerSpec?.Image;
+    if (service === undefined || image === undefined || task.DesiredState === 'remove') continue;
+    const placed = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
+    tasks.set(taskName(placed), { details: detailsOf(placed), placed, near: false });
+  }
+  for (const details of containers) {
+    const name = details.labels[taskLabel] ?? '';
+    tasks.set(name, { details, placed: tasks.get(name)?.placed, near: true });
+  }
+  const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskLabel] ?? ''));
+  return [...slots].map(([name, all]) =>
+    slotOf(
+      name,
+      all.toSorted((a, b) => madeAt(b) - madeAt(a)),
+      blind,
+    ),
+  );
+}
+
+const madeAt = ({ placed, details: { container } }: Candidate): number =>
+  placed === undefined ? (container.startedAt ?? container.finishedAt ?? 0) : Date.parse(placed.task.CreatedAt);
+
+function slotOf(name: string, newestFirst: readonly Candidate[], blind: string | null): Slot {
+  // Swarm makes the successor at once and starts it later: until then, how the last one ended is the news.
+  const shown = (newestFirst.find(({ details }) => details.container.state !== 'created') ??
+    newestFirst[0]) as Candidate;
+  const { details, placed, near } = shown;
+  const { container, labels } = details;
+  const called = labels[serviceLabel] ?? name;
+  const prefix = `${container.project}_`;
+  const host = container.host ?? (placed?.node && nodeName(placed.node));
+  const waiting = newestFirst.filter(
+    (one) => one.details.container.state === 'created' && madeAt(one) >= madeAt(shown),
+  );
+  const notice: Notice | null =
+    blind === null
+      ? hindrance(waiting, placed?.node)
+      : { level: 'unknown', text: `other nodes' tasks are not known: ${blind}` };
+  return {
+    task: placed?.task,
+    near,
+    wanted: blind !== null || newestFirst.some((one) => /^(ready|running)$/.test(one.placed?.task.DesiredState ?? '')),
+    details: {
+      ...details,
+      networks:
+        placed === undefined ? details.networks : withNames(details.networks, networksOf(placed), container.state),
+      container: {
+        ...container,
+        name,
+        service: called.startsWith(prefix) ? called.slice(prefix.length) : called,
+        image: (container.image.startsWith('sha256:') && placed?.image.RepoTags?.[0]) || container.image,
+        ...(host === undefined ? {} : { host }),
+        ...(notice === null ? {} : { notice }),
+      },
+    },
+  };
+}
+
+type Networks = ContainerDetails['networks'];
+
+/** The address of a task that has ended may be another's by now. */
+const withNames = (own: Networks, told: Networks, state: string): Networks =>
+  own.map((network) => ({
+    ...network,
+    address: state === 'exited' ? null : network.address,
+    aliases: told.find(({ name }) => name === network.name)?.aliases ?? network.aliases,
+  }));
+
+/** Why no task starts. `last`: the node that it ran on. */
+function hindrance(waiting: readonly Candidate[], last: Node | undefined): Notice | null {
+  const why = waiting.map(({ placed }) => placed?.task.Status.Err).find(Boolean);
+  if (why === undefined) return null;
+  const gone = last?.Spec.Availability === 'drain' ? 'drained' : last?.Status.State === 'down' ? 'down' : null;
+  const text =
+    last !== undefined && gone !== null && why.startsWith('no suitable node')
+      ? `node ${nodeName(last)} is ${gone}, and Swarm has no other that fits`
+      : `Swarm cannot start a task: ${why}`;
+  return { level: 'degraded', text };
+}

@@ -1,0 +1,131 @@
+import { StackError } from '../../base/errors.ts';
+import { closeTunnels, forwardCommand, tunnelTo } from '../tunnel.ts';
+import type { Control, Engine, UsageSampler } from '../types.ts';
+import { eventsOf, ofSlot } from './events.ts';
+import { managerAmong } from './manager.ts';
+import { neighboursIn } from './neighbours.ts';
+import type { Slot } from './slots.ts';
+import { serviceLabel } from './task.ts';
+import { type View, viewOf } from './view.ts';
+
+/**
+ * An engine, or several that were joined, with the tasks of all nodes of its swarm: one container for each slot. What is no task
+ * passes as it is. `nodes`: the single engines behind it.
+ */
+export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
+  const manager = managerAmong(nodes);
+  const view = viewOf(engine, manager, (id) => id !== undefined && nodes().some(({ node }) => node?.id === id));
+  const neighbours = neighboursIn(view, engine, manager);
+  const far = (id: string): Slot | undefined => [view.slot(id)].find((slot) => slot?.near === false);
+
+  async function dial(name: string, port: number) {
+    const slot = await view.find(name);
+    if (slot === undefined) throw new StackError('not-running', `${name} is gone`);
+    return slot.near ? engine.exec(slot.details.container.id, forwardCommand(port)) : neighbours.dial(slot, port);
+  }
+
+  const swarm: Engine = {
+    ...engine,
+    swarm: {
+      has: (id) => view.slot(id) !== undefined,
+      refusal: (id, deed) => refusal(view.slot(id), deed),
+      async endpoint({ container: { id, name, state }, ports }, port) {
+        const slot = far(id);
+        const { hostIp: host, hostPort } = ports.find((one) => one.port === port) ?? {};
+        if (slot !== undefined && host != null && hostPort != null) {
+          const published = await nodes()[0]?.machine.reach({ via: 'published', host, port: hostPort });
+          if (published != null) return published;
+        }
+        if ((state !== 'running' && state !== 'paused') || (slot !== undefined && !neighbours.canDial(slot)))
+          return null;
+        // By name, so that the same listener leads to its successor.
+        return { via: 'exec', host: '127.0.0.1', port: await tunnelTo(swarm, name, port, () => dial(name, port)) };
+      },
+    },
+    list: view.list,
+    inspect: view.inspect,
+    events: (signal, opened) => eventsOf(engine, view, signal, opened),
+    happened: async (since, until) => (await engine.happened(since, until)).map(ofSlot),
+    exec: async (id, ...rest) => engine.exec(await allowed(view, id, 'exec'), ...rest),
+    processes: async (container) => (far(container.id) ? [] : engine.processes(container)),
+    listening: async (container) => (far(container.id) ? [] : engine.listening(container)),
+    peers: async (container) => (far(container.id) ? [] : engine.peers(container)),
+    async readFile(id, path) {
+      const slot = await view.find(id);
+      return slot?.near === false
+        ? neighbours.readFile(slot, path)
+        : engine.readFile(slot?.details.container.id ?? id, path);
+    },
+    logs(id, ...rest) {
+      const task = far(id)?.task;
+      return task === undefined ? engine.logs(id, ...rest) : manager.logs(task, ...rest);
+    },
+    usage(): UsageSampler {
+      const sampler = engine.usage();
+      const elsewhere = new StackError('unreachable', "only its own node's engine measures it");
+      return {
+        sample: async (all) =>
+          new Map([
+            ...all.map(({ id }) => [id, elsewhere] as const),
+            ...(await sampler.sample(all.filter(({ id }) => !far(id)))),
+          ]),
+      };
+    },
+    control: controlOf(engine.control, view),
+    close() {
+      closeTunnels(swarm);
+      engine.close();
+    },
+  };
+  return swarm;
+}
+
+function refusal(slot: Slot | undefined, deed: string): string | null {
+  if (slot === undefined) return null;
+  const { name, host = 'NODE' } = slot.details.container;
+  if (!slot.near) return `${name} is on node ${host}: for this, name that engine too, as with --host ssh://${host}`;
+  if (deed === 'isolate')
+    return `${name} is a task of Swarm, which could not be put back on its network: use a partition`;
+  const condition = slot.task?.Spec.RestartPolicy?.Condition ?? 'any';
+  const staysAway =
+    deed === 'kill' ? condition === 'none' : (deed === 'stop' || deed === 'restart') && condition !== 'any';
+  return staysAway ? `Swarm would not replace ${name}: its restart condition is ${condition}` : null;
+}
+
+/** What its own engine knows it by. @throws StackError `precondition` */
+async function allowed(view: View, reference: string, deed: string): Promise<string> {
+  const slot = await view.find(reference);
+  const why = refusal(slot, deed);
+  if (why !== null) throw new StackError('precondition', why);
+  return slot?.details.container.id ?? reference;
+}
+
+/** Starting is left to Swarm: a task's container that we started again would run beside its successor, on the same data. */
+function controlOf(control: Control, view: View): Control {
+  const guarded =
+    <Rest extends readonly unknown[], T>(deed: string, call: (id: string, ...rest: Rest) => Promise<T>) =>
+    async (id: string, ...rest: Rest): Promise<T> =>
+      call(await allowed(view, id, deed), ...rest);
+  return {
+    async start(id) {
+      const slot = await view.find(id);
+      if (slot === undefined) return view.hadTask(id) ? undefined : control.start(id);
+      if (slot.wanted) return;
+      const service = slot.details.labels[serviceLabel];
+      throw new StackError(
+        'precondition',
+        `Swarm has given up on ${service}: docker service update --force ${service}`,
+      );
+    },
+    restart: guarded('restart', (id, graceS?: number) => control[view.hadTask(id) ? 'stop' : 'restart'](id, graceS)),
+    kill: guarded('kill', control.kill),
+    stop: guarded('stop', control.stop),
+    pause: guarded('pause', control.pause),
+    unpause: guarded('unpause', control.unpause),
+    networksOf: guarded('inspect', control.networksOf),
+    disconnect: guarded('isolate', control.disconnect),
+    connect: guarded('connect', control.connect),
+    runBeside: guarded('exec', control.runBeside),
+    command: guarded('exec', control.command),
+  };
+}

@@ -1,0 +1,93 @@
+import { toDetails } from '../details.ts';
+import type { ContainerDetails } from '../types.ts';
+import type { Image, Node, Service, Task } from './manager.ts';
+
+/** A task with what it belongs to. */
+export type Placed = {
+  readonly task: Task;
+  readonly service: Service;
+  readonly node: Node | undefined;
+  readonly image: Image;
+};
+
+export const taskLabel = 'com.docker.swarm.task.name';
+export const serviceLabel = 'com.docker.swarm.service.name';
+
+/** `shop_db.1.k3x…`, which its container is called too. */
+export const taskName = ({ task, service }: Placed): string =>
+  `${service.Spec.Name}.${task.Slot ?? task.NodeID}.${task.ID}`;
+
+export const nodeName = ({ Description, ID }: Node): string =>
+  (Description.Hostname ?? ID).replace(/^([^\d.][^.]*)\..*/, '$1');
+
+/** A manager that has just become the leader may be listed at 0.0.0.0. */
+const addressOf = ({ Status, ManagerStatus }: Node): string | undefined =>
+  Status.Addr === '0.0.0.0' ? ManagerStatus?.Addr.replace(/^\[|\]?:\d+$/g, '') : Status.Addr;
+
+function stateOf({ Status: { State, ContainerStatus } }: Task): string {
+  if (!ContainerStatus?.ContainerID) return 'created';
+  if (State === 'starting' || State === 'running') return 'running';
+  return ['complete', 'shutdown', 'failed', 'orphaned', 'remove'].includes(State) ? 'exited' : 'created';
+}
+
+/** The container of a task on a node whose engine can't be asked, as far as the manager knows it. */
+export function detailsOf(placed: Placed): ContainerDetails {
+  const { task, service, node, image } = placed;
+  const { Status, Spec } = task;
+  const [spec, made] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
+  const id = Status.ContainerStatus?.ContainerID || task.ID;
+  const HostIp = node && addressOf(node);
+  // Only those of `mode: host`: the routing mesh hands a connection to any of the replicas.
+  const published = (HostIp ? (Status.PortStatus?.Ports ?? []) : []).map(({ TargetPort, Protocol, PublishedPort }) => [
+    `${TargetPort}/${Protocol}`,
+    [{ HostIp, HostPort: `${PublishedPort}` }],
+  ]);
+  const details = toDetails({
+    Id: id,
+    Args: [...(spec.Command ?? made.Entrypoint ?? []), ...(spec.Args ?? (spec.Command ? [] : made.Cmd) ?? [])],
+    State: {
+      Status: stateOf(task),
+      ExitCode: Status.ContainerStatus?.ExitCode ?? 0,
+      [stateOf(task) === 'running' ? 'StartedAt' : 'FinishedAt']: Status.Timestamp,
+      Health: { Status: Status.State },
+    },
+    Config: {
+      Image: spec.Image ?? '',
+      Hostname: filled(spec.Hostname ?? id.slice(0, 12), placed),
+      Env: [...(made.Env ?? []), ...(spec.Env ?? []).map((line) => filled(line, placed))],
+      Labels: { ...made.Labels, ...spec.Labels, [taskLabel]: taskName(placed), [serviceLabel]: service.Spec.Name },
+      ExposedPorts: made.ExposedPorts ?? null,
+    },
+    HostConfig: { Memory: Spec.Resources?.Limits?.MemoryBytes ?? 0, PortBindings: Object.fromEntries(published) },
+  });
+  return { ...details, networks: networksOf(placed) };
+}
+
+/** With every name that Swarm's DNS has for it, and the virtual address of its service. */
+export function networksOf(placed: Placed): ContainerDetails['networks'] {
+  const { task, service } = placed;
+  const bare = (cidr: string | undefined): string | null => cidr?.replace(/\/\d+$/, '') ?? null;
+  return (task.NetworksAttachments ?? [])
+    .filter(({ Network }) => !Network.Spec.Ingress)
+    .map(({ Network: { ID, Spec }, Addresses }) => {
+      const names = [service.Spec.Name, ...(task.Spec.Networks?.find(({ Target }) => Target === ID)?.Aliases ?? [])];
+      const virtual = bare(service.Endpoint?.VirtualIPs?.find(({ NetworkID }) => NetworkID === ID)?.Addr);
+      const aliases = [taskName(placed), ...names.flatMap((name) => [name, `tasks.${name}`]), virtual ?? []].flat();
+      return { name: Spec.Name, address: bare(Addresses?.[0]), aliases };
+    });
+}
+
+/** The manager keeps templates as they were written; the node fills them in. */
+function filled(text: string, placed: Placed): string {
+  const { task, service, node } = placed;
+  const values: Readonly<Record<string, string | number | undefined>> = {
+    'Service.ID': service.ID,
+    'Service.Name': service.Spec.Name,
+    'Node.ID': node?.ID,
+    'Node.Hostname': node?.Description.Hostname,
+    'Task.ID': task.ID,
+    'Task.Name': taskName(placed),
+    'Task.Slot': task.Slot ?? task.NodeID,
+  };
+  return text.replace(/\{\{\s*\.(\w+\.\w+)\s*\}\}/g, (whole, key: string) => `${values[key] ?? whole}`);
+}

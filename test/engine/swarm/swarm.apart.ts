@@ -1,0 +1,134 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { Report } from '../../../source/stack/report.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { type Machine, plainShell } from '../../helpers/machine.ts';
+import { openTerminal } from '../../helpers/pty.ts';
+import { createSite, type Server, type Site } from '../elsewhere/site.ts';
+
+// Node a manages, and has the first and third member of each system; b has the second.
+let site: Site<'a' | 'b'>;
+let a: Server;
+let b: Server;
+let desk: Machine;
+const both = '--host ssh://a-direct --host ssh://b-direct';
+const ok = { level: 'ok', reasons: [] };
+const soon = { timeout: 120_000, interval: 1_000 };
+
+const sh = (machine: Machine, script: string): Promise<string> => machine.run(...plainShell(script));
+const status = async (machine: Machine, flags = ''): Promise<Report> =>
+  JSON.parse(await sh(machine, `paws-top status --json ${flags} || true`));
+const reasons = async (machine: Machine): Promise<string[]> =>
+  (await status(machine)).verdict.reasons.map(({ text }) => text);
+
+/** paws-top on the manager, until the test ends. */
+function onManager(args: string) {
+  const [command, ...rest] = a.inside(...plainShell(`exec paws-top ${args}`));
+  const terminal = openTerminal({ command, args: rest, columns: 160, rows: 200 });
+  onTestFinished(async () => {
+    terminal.press('^C');
+    await terminal.exit;
+  });
+  return terminal;
+}
+
+beforeAll(async () => {
+  site = await createSite('10.244.1', ['a', 'b']);
+  ({ desk } = site);
+  ({ a, b } = site.servers);
+  // As any network has it: a resolver that says at once that it does not know a dead member's name.
+  await a.install('dnsmasq-base');
+  await a.sh(`dnsmasq --no-resolv --address=/#/ --bind-interfaces --listen-address ${a.address}`);
+  for (const node of [a, b]) await node.sh(`rm /etc/resolv.conf; echo nameserver ${a.address} >/etc/resolv.conf`);
+  await a.sh(`docker swarm init --advertise-addr ${a.address}`);
+  await b.sh(`docker swarm join --token ${await a.sh('docker swarm join-token --quiet worker')} ${a.address}`);
+}, 900_000);
+afterAll(() => site.end());
+
+describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
+  test('up --swarm copies the image that a node lacks, and ends when all is well', async () => {
+    await b.sh('docker image rm paws-top/redis');
+    const said = await sh(desk, `paws-top up --swarm ${both} 2>&1`);
+    expect(said).toMatch(/1 image to b.*nodes: a, b, a.*the stack is ok/s);
+  });
+
+  test('the manager alone shows the members of both nodes', async () => {
+    const { verdict, containers, patroni, redis, hosts } = await status(a, '--wait');
+    expect(verdict).toEqual(ok);
+    expect(containers).toHaveLength(13);
+    const onB = containers.flatMap(({ host, service }) => (host === 'b' ? service : []));
+    expect(onB).toEqual(['etcd2', 'patroni2', 'redis2', 'sentinel2']);
+    expect(patroni?.members[1]).toMatchObject({ name: 'patroni2', via: 'published' });
+    expect(redis?.members[1]).toMatchObject({ name: 'redis2', via: 'exec' });
+    expect(hosts?.map(({ name, mayLose }) => [name, mayLose])).toEqual([
+      ['a', false],
+      ['b', true],
+    ]);
+  });
+
+  test('a worker says that it does not see everything', async () => {
+    expect(await reasons(b)).toContainEqual(expect.stringContaining('this node is a worker; name a manager'));
+  });
+
+  test('Compose keeps off it, and data is not removed by halves', async () => {
+    await expect(sh(a, 'paws-top up')).rejects.toThrow('add --swarm');
+    await expect(sh(a, 'paws-top down --volumes')).rejects.toThrow('add --swarm');
+    await expect(sh(a, 'paws-top down --swarm --volumes')).rejects.toThrow('there is data on b too');
+  });
+
+  test('a task that is killed on the other node is told as that, and its successor as the same member', async () => {
+    const [events, logs] = [onManager('events --follow'), onManager('logs redis2 --follow --tail 1')];
+    await Promise.all([events.waitFor(/watching paws/, 60_000), logs.waitFor(/redis2 \|/, 60_000)]);
+    await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
+    await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
+    expect(events.screen().match(/docker +redis2 (killed|recreated|removed|appeared)/g)).toHaveLength(2);
+    await logs.waitFor(/starting as replica/, 30_000);
+    expect((await status(a, '--wait')).containers).toHaveLength(13);
+  });
+
+  test.each(['redis-master-kill', 'patroni-leader-kill'])(
+    '%s waits for Swarm, and starts nothing beside it',
+    async (drill) => {
+      await status(a, '--wait');
+      const report: DrillReport = JSON.parse(
+        await sh(desk, `paws-top drill ${drill} ${both} --yes --yes-remote --json`),
+      );
+      expect(report).toMatchObject({ verdict: 'passed', healed: true });
+      expect(await Promise.all([a, b].map((node) => node.sh('docker ps --quiet | wc -l')))).toEqual(['9', '4']);
+    },
+  );
+
+  test('a drained node is named as the reason, until it is active again', async () => {
+    const screen = onManager('');
+    await screen.waitFor(/HOST.*sentinel2 +b /s, 60_000);
+    await a.sh('docker node update --availability drain b');
+    await expect
+      .poll(() => reasons(a), soon)
+      .toContainEqual(expect.stringMatching(/^node b is drained.*etcd2, patroni2/));
+    await screen.waitFor(/9\/13/, 60_000);
+    await a.sh('docker node update --availability active b');
+    await screen.waitFor(/13\/13/, 120_000);
+    expect((await status(a, '--wait')).verdict).toEqual(ok);
+  });
+
+  test('down --swarm --volumes leaves nothing on either node', async () => {
+    await sh(desk, `paws-top down --swarm --volumes ${both}`);
+    for (const node of [a, b]) expect(await node.sh('docker ps -aq; docker volume ls -q')).toBe('');
+  });
+});
+
+test('replicas with a secret and a config are reached on both nodes, and keep their names when they move', async () => {
+  await a.sh(`printf hidden1 | docker secret create word -; echo port 7000 | docker config create cache.conf -
+    docker network create --driver overlay shop
+    docker service create --detach --name cache --replicas 2 --endpoint-mode dnsrr --network shop --secret word \\
+      --config cache.conf --container-label com.docker.stack.namespace=shop --no-resolve-image \\
+      "$(docker image inspect --format '{{.Id}}' paws-top/redis)" \\
+      sh -c 'exec redis-server /cache.conf --requirepass "$(cat /run/secrets/word)"'`);
+  const seen = async () => {
+    const { verdict, containers } = await status(a, '--project shop');
+    return { verdict, names: containers.map(({ name }) => name), hosts: containers.map(({ host }) => host).sort() };
+  };
+  const names = ['cache.1', 'cache.2'];
+  await expect.poll(seen, soon).toEqual({ verdict: ok, names, hosts: ['a', 'b'] });
+  await a.sh('docker node update --availability drain b');
+  await expect.poll(seen, soon).toEqual({ verdict: ok, names, hosts: ['a', 'a'] });
+}, 300_000);

@@ -1,0 +1,105 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectEngine } from '../../../source/engine/connect.ts';
+import { changes } from '../../../source/engine/swarm/events.ts';
+import type { Node, Task } from '../../../source/engine/swarm/manager.ts';
+import { slotsOf } from '../../../source/engine/swarm/slots.ts';
+import { httpEngine, standard } from '../http-engine.ts';
+// Recorded from Docker 20.10 and shortened: a task that was killed, and its successor.
+import answers from './answers.json' with { type: 'json' };
+
+const [killed, successor] = answers.tasks as unknown as [Task, Task];
+const [node] = answers.nodes as unknown as [Node];
+const name = 'paws_redis1.1';
+const idOf = (task: Task): string => task.Status.ContainerStatus?.ContainerID ?? '';
+const as = (task: Task, status: Partial<Task['Status']>): Task => ({ ...task, Status: { ...task.Status, ...status } });
+const slots = (tasks: readonly Task[], on = node) => slotsOf([], { ...answers, tasks, nodes: [on], images: {} }, null);
+const containers = (...given: Parameters<typeof slots>) => slots(...given).map(({ details }) => details.container);
+
+/** A manager that has the containers of `own`; `posts` is what it was told to do. */
+async function connected(tasks: readonly Task[], own: readonly Task[] = []) {
+  const inspected = own.map((task) => ({
+    Id: idOf(task),
+    State: { Status: task.Status.State === 'running' ? 'running' : 'exited' },
+    Config: {
+      Labels: { 'com.docker.swarm.task.name': `${name}.${task.ID}`, 'com.docker.swarm.service.name': 'paws_redis1' },
+    },
+  }));
+  const routes: Record<string, unknown> = {
+    ...standard,
+    '/info': { Name: 'm', Swarm: { NodeID: own.length > 0 ? node.ID : 'another', ControlAvailable: true } },
+    '/tasks': tasks,
+    '/services': answers.services,
+    '/nodes': [node],
+    '/containers/json': inspected.map(({ Id }) => ({ Id })),
+    ...Object.fromEntries(inspected.map((one) => [`/containers/${one.Id}/json`, one])),
+    [`/containers/${idOf(successor)}/stop`]: {},
+  };
+  const { address, server } = await httpEngine(routes);
+  const posts: unknown[] = [];
+  server.on('request', ({ method, url }: IncomingMessage) => method === 'POST' && posts.push(url));
+  const engine = await connectEngine({ host: address, env: {} });
+  onTestFinished(engine.close);
+  return { engine, posts, routes };
+}
+
+test('a slot is its newest task, in whatever order they are listed', () => {
+  const expected = [{ name, id: idOf(successor), service: 'redis1', project: 'paws', host: 'a', state: 'running' }];
+  expect(containers([killed, successor])).toMatchObject(expected);
+  expect(containers([successor, killed])).toMatchObject(expected);
+});
+
+test('a death is told, then nothing until the successor starts', () => {
+  const [alive, dead] = [slots([as(killed, { State: 'running' })]), slots([killed])];
+  const waiting = slots([killed, as(successor, { State: 'ready' })]);
+  expect(changes(alive, dead, 0)).toMatchObject([{ name, action: 'die', attributes: { exitCode: '137' } }]);
+  expect(changes(dead, waiting, 0)).toEqual([]);
+  expect(changes(waiting, slots([killed, successor]), 0)).toMatchObject([
+    { containerId: idOf(successor), action: 'start' },
+    { containerId: idOf(killed), action: 'update' },
+  ]);
+});
+
+test.each([
+  ['no suitable node (1 node not available)', { Spec: { Availability: 'drain' } }, 'node a is drained'],
+  ['no suitable node (1 node not available)', { Status: { State: 'down' } }, 'node a is down'],
+  ['No such image: cache', {}, 'Swarm cannot start a task: No such image: cache'],
+])('why no successor starts is said: %s', (Err, change, text) => {
+  const waiting = as(successor, { State: 'pending', Err, ContainerStatus: {} });
+  expect(containers([killed, waiting], { ...node, ...change })[0]?.notice?.text).toContain(text);
+});
+
+test('templates are filled in as the node does it', () => {
+  const ContainerSpec = { Image: 'db', Hostname: 'db{{.Task.Slot}}', Env: ['AT={{ .Node.Hostname }} {{.No.Such}}'] };
+  const [slot] = slots([{ ...successor, Spec: { ContainerSpec } }]);
+  expect(slot?.details).toMatchObject({ hostname: 'db1', env: { AT: 'a {{.No.Such}}' } });
+});
+
+test('the container of a task is never started again, and one that was replaced is gone', async () => {
+  const { engine, posts } = await connected([killed, successor], [killed, successor]);
+  expect(await engine.inspect(idOf(killed))).toBeNull();
+  await engine.control.start(name);
+  await engine.control.start(idOf(killed));
+  await engine.control.restart(name);
+  expect(posts).toEqual([`/containers/${idOf(successor)}/stop`]);
+});
+
+test('what could not be done, or not be undone, is refused with the reason', async () => {
+  const far = await connected([successor]);
+  await expect(far.engine.control.kill(name)).rejects.toThrow('--host ssh://a');
+  const once = await connected(
+    [{ ...successor, Spec: { ...successor.Spec, RestartPolicy: { Condition: 'none' } } }],
+    [successor],
+  );
+  await expect(once.engine.control.kill(name)).rejects.toThrow('Swarm would not replace');
+  await expect(once.engine.control.disconnect(name, 'paws_default')).rejects.toThrow('use a partition');
+  const over = await connected([killed], [killed]);
+  await expect(over.engine.control.start(name)).rejects.toThrow('docker service update --force paws_redis1');
+});
+
+test('without a manager that answers, the tasks stay as they were last known, and say so', async () => {
+  const { engine, routes } = await connected([successor]);
+  await engine.list();
+  routes['/tasks'] = (_: unknown, response: ServerResponse) => response.writeHead(500).end('{"message":"no leader"}');
+  expect(await engine.list()).toMatchObject([{ container: { name, state: 'running', notice: { level: 'unknown' } } }]);
+});
