@@ -197,6 +197,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   async function round(quick = false): Promise<void> {
     const engine = quick ? null : watch?.engine;
     let over = false;
+    if (!quick && members.isTunnelSilent()) watch?.doubt();
     const asked = members.poll(
       (name) => isUp(containers.get(name)),
       () => over && late.within(lateMs),
@@ -209,8 +210,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     publish([], quick);
     over = true;
     await asked;
-    if (members.isTunnelSilent()) watch?.doubt();
-    if (settled || watch?.view.state !== 'connected') return;
+    if (settled || watch?.view.state !== 'connected' || members.isAnyUnheard()) return;
     settled = true;
     publish([]);
   }

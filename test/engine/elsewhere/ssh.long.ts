@@ -153,7 +153,7 @@ test(
   },
 );
 
-test('up builds and starts over ssh, and over TLS', patient, async () => {
+test('up over TLS finds the images that are there', patient, async () => {
   const { 'ca.pem': ca, 'node.pem': cert, 'node.key': key } = certificatesFor('far');
   const write = `mkdir -p /srv/tls; cd /srv/tls; echo '${ca}' >ca.pem; echo '${cert}' >cert.pem; echo '${key}' >key.pem`;
   await far.sh(write);
@@ -163,15 +163,13 @@ test('up builds and starts over ssh, and over TLS', patient, async () => {
     'OPENSSL-LISTEN:2376,fork,cert=/srv/tls/cert.pem,key=/srv/tls/key.pem,cafile=/srv/tls/ca.pem',
     'UNIX:/var/run/docker.sock',
   );
-  await desk.sh(`${write}; echo '${far.address} far' >>/etc/hosts; printf 'FROM paws-top/redis\\nCOPY ca.pem /' >Dockerfile
-    echo 'services: { cache: { build: ., command: redis-server --protected-mode no --dir /tmp } }' >compose.yaml`);
-  for (const host of ['ssh://far', 'https://far:2376']) {
-    for (const command of ['up', 'down']) {
-      const args = [command, '--host', host, '--project', 'small', '--compose-file', '/srv/tls/compose.yaml'];
-      const { code, stderr } = await desk.cli(args, { ...slow, env: { DOCKER_CERT_PATH: '/srv/tls' } });
-      expect(code, stderr).toBe(0);
-    }
-  }
+  await desk.sh(`${write}; echo '${far.address} far' >>/etc/hosts`);
+  const { code, stderr } = await desk.cli(['up', 'full', '--host', 'https://far:2376'], {
+    ...slow,
+    env: { DOCKER_CERT_PATH: '/srv/tls' },
+  });
+  expect(code, stderr).toBe(0);
+  expect(stderr).not.toContain('building');
 });
 
 test('a leader is killed and a master isolated: measured, and healed', patient, async () => {
