@@ -20,7 +20,10 @@ export async function* eventsOf(
   const all = new PassThrough({ objectMode: true, signal });
 
   async function listen(): Promise<void> {
-    for await (const event of engine.events(signal, opened)) all.write(ofSlot(event));
+    for await (const event of engine.events(signal, opened)) {
+      if (event.action === 'destroy') view.forget(event.containerId);
+      all.write(ofSlot(event));
+    }
   }
 
   async function poll(): Promise<void> {
@@ -71,5 +74,5 @@ export function changes(before: readonly Slot[], after: readonly Slot[], at: num
     if (slot.near || state === was?.container.state) return told(slot, 'update');
     return told(slot, state === 'running' ? 'start' : state === 'exited' ? 'die' : 'update');
   });
-  return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : told(slot, 'update')))];
+  return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : told(slot, 'destroy')))];
 }

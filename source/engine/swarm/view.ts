@@ -12,6 +12,7 @@ export type View = Pick<Engine, 'list' | 'inspect'> & {
   find(reference: string): Promise<Slot | undefined>;
   /** Whether a container is that of a task, also of one that has been replaced. */
   hadTask(id: string): boolean;
+  forget(id: string): void;
   /** Asks the manager. One that does not answer is told of in the slots. */
   refresh(): Promise<void>;
 };
@@ -78,5 +79,9 @@ export function viewOf(engine: Engine, manager: Manager, isConnected: (nodeId: s
     return slot(found?.container.id ?? id)?.details ?? null;
   }
 
-  return { slots, slot, find, refresh, list, inspect, hadTask: (id) => containers?.has(id) ?? false };
+  function forget(id: string): void {
+    if (containers?.delete(id)) merged = null;
+  }
+
+  return { forget, slots, slot, find, refresh, list, inspect, hadTask: (id) => containers?.has(id) ?? false };
 }

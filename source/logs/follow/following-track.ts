@@ -58,8 +58,11 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
   let trouble: string | null = null;
   let refused = false;
   let follower: Follower | null = null;
+  /** A container whose start was seen while following: all it has written is new, however late we come. */
+  let fresh: string | null = null;
   let attached: AbortController | null = null;
   let held = false;
+  let pumps = false;
   let stopOld = () => {};
   /** Counts up whenever an event has told something about it: an answer that was asked for before is then out of date. */
   let version = 0;
@@ -107,6 +110,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     const { action, containerId } = event;
     if (action === 'start') {
       const isNew = containerId !== id;
+      if (isNew && pumps) fresh = containerId;
       if (isNew) replace(containerId);
       if (isNew || startedAt > 0) notes.began(isNew ? 'recreated' : 'restarted', at);
       startedAt = event.at;
@@ -169,13 +173,14 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
   }
 
   async function pump(engine: Engine, signal: AbortSignal): Promise<void> {
+    pumps = true;
     notes.follow(true);
     let waitMs = shortestWaitMs;
     while (!signal.aborted) {
       follower ??= followContainer({
         id,
         source: source.index,
-        first: first(),
+        first: fresh === id ? {} : first(),
         sink: notes.sink,
         tracker,
         turns,
@@ -213,6 +218,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
       while (!running && !signal.aborted) await wait(signal);
     }
     stopOld();
+    pumps = false;
     notes.follow(false);
     if (state !== 'lost') set('waiting');
   }

@@ -56,7 +56,7 @@ test('a death is told, then nothing until the successor starts', () => {
   expect(changes(dead, waiting, 0)).toEqual([]);
   expect(changes(waiting, slots([killed, successor]), 0)).toMatchObject([
     { containerId: idOf(successor), action: 'start' },
-    { containerId: idOf(killed), action: 'update' },
+    { containerId: idOf(killed), action: 'destroy' },
   ]);
 });
 
