@@ -48,6 +48,8 @@ const gatherMs = 5_000;
 const quietMs = 15_000;
 /** Most of what gets better is over soon after, which is told then. */
 const betterMs = 120_000;
+/** While a member starts, the verdict may be ok for a moment. */
+const flickerMs = 1_000;
 const mostMembers = 50;
 const mostReasons = 5;
 
@@ -149,7 +151,7 @@ function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Ale
     // A clock that was put back must not hold back what is due.
     levelSince: level === alert.level ? Math.min(alert.levelSince, now) : now,
     members: [...alert.members, ...reasons.flatMap(({ member }) => member ?? [])],
-    times: alert.times + (wasWell && level !== 'ok' ? 1 : 0),
+    times: alert.times + (wasWell && level !== 'ok' && now - alert.levelSince >= flickerMs ? 1 : 0),
     unwellMs: alert.unwellMs + (wasWell ? 0 : Math.max(0, now - alert.seenAt)),
   };
 }
