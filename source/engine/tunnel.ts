@@ -1,13 +1,16 @@
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
-import type { Duplex } from 'node:stream';
-import { pipeline } from 'node:stream';
+import type { Duplex, Readable } from 'node:stream';
+import { PassThrough, pipeline } from 'node:stream';
 import { isNotFound } from './request.ts';
 import type { Engine } from './types.ts';
 
 /** A listener on 127.0.0.1, each of whose connections goes through an exec to a port inside the container. */
 type Tunnel = { readonly port: number } & Listener;
 type Listener = { readonly server: Server; readonly sockets: Set<Socket> };
+
+/** How long a way that nobody waits for any more is kept: until the next poll. */
+const spareMs = 1_200;
 
 const tunnels = new WeakMap<Engine, Map<string, Promise<Tunnel>>>();
 
@@ -46,19 +49,50 @@ function close({ server, sockets }: Listener): void {
 /** `forget` is called when the container is gone, and the listener with it. */
 function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
   const sockets = new Set<Socket>();
+  // A way goes to whoever waits when it stands. Were it its asker's alone, then on an engine that is slower than the askers'
+  // deadline none would ever get through, and their next tries would keep it slow.
+  const waiting = new Map<Socket, Readable>();
+  const spare = new Set<Duplex>();
+  let dialling = 0;
+
+  function offer(stream: Duplex): void {
+    const [first] = waiting;
+    if (first !== undefined) {
+      waiting.delete(first[0]);
+      connectBoth(...first, stream);
+      return;
+    }
+    if (!server.listening) stream.destroy();
+    spare.add(stream.on('error', () => spare.delete(stream)));
+    setTimeout(() => spare.delete(stream) && stream.destroy(), spareMs).unref();
+  }
+
+  function fail(error: unknown): void {
+    for (const socket of [...waiting.keys()].slice(dialling)) {
+      waiting.delete(socket);
+      socket.destroy(); // the caller sees a closed connection
+    }
+    if (!isNotFound(error)) return;
+    forget();
+    close({ server, sockets });
+  }
+
   const server = createServer((socket) => {
     sockets.add(socket);
-    socket.on('close', () => sockets.delete(socket));
+    // Only a socket that is read tells that its other end has given up.
+    waiting.set(socket, socket.pipe(new PassThrough()));
+    socket.on('close', () => sockets.delete(socket) && waiting.delete(socket));
     socket.on('error', () => socket.destroy());
-    dial().then(
-      (stream) => connectBoth(socket, stream),
-      (error: unknown) => {
-        socket.destroy(); // the caller sees a closed connection
-        if (!isNotFound(error)) return;
-        forget();
-        close({ server, sockets });
-      },
-    );
+    const [ready] = spare;
+    if (ready !== undefined && spare.delete(ready)) offer(ready);
+    if (dialling >= waiting.size) return;
+    dialling++;
+    dial()
+      .finally(() => dialling--)
+      .then(offer, fail);
+  });
+  server.on('close', () => {
+    for (const stream of spare) stream.destroy();
   });
   return new Promise((resolve, reject) => {
     server.once('error', reject);
@@ -69,17 +103,17 @@ function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel
   });
 }
 
-function connectBoth(socket: Socket, stream: Duplex): void {
+function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {
   const end = () => {
     socket.destroy();
     stream.destroy();
   };
-  // It takes a moment to get into a container; who asked may have given up by then, and a pipeline of it would throw.
+  // A pipeline of what has just ended would throw.
   if (socket.destroyed || stream.destroyed) {
     end();
     return;
   }
-  pipeline(socket, stream, end);
+  pipeline(sent, stream, end);
   pipeline(stream, socket, end);
 }
 

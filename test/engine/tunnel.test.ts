@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { Duplex } from 'node:stream';
+import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
@@ -117,6 +117,17 @@ test('without bash there is a way by socat or a netcat', () => {
   expect(forwardCommand(6379).at(-1)).toMatch(
     /socat - TCP:127\.0\.0\.1:6379[\s\S]*nc 127\.0\.0\.1 6379[\s\S]*busybox nc/,
   );
+});
+
+test('a way that stands too late for who asked for it serves the next, without what the first has sent', async () => {
+  const way = Promise.withResolvers<Duplex>();
+  let asked = 0;
+  const engine = { exec: () => (asked++ === 0 ? way.promise : new Promise(() => {})) } as unknown as Engine;
+  await once((await through(engine, 1)).end('first').resume(), 'close');
+  const next = await through(engine, 1);
+  next.write('second');
+  way.resolve(new PassThrough());
+  expect(String(await once(next, 'data'))).toBe('second');
 });
 
 test('a client that gave up before the way stood ends it, and nothing else', async () => {

@@ -1,9 +1,10 @@
 import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { systemLabel } from '../../base/topology.ts';
 import { forwardCommand } from '../tunnel.ts';
-import type { Engine } from '../types.ts';
+import type { Engine, ExecOptions } from '../types.ts';
 import type { Manager } from './manager.ts';
 import type { Slot } from './slots.ts';
 import type { View } from './view.ts';
@@ -12,9 +13,31 @@ import type { View } from './view.ts';
 export type Neighbours = {
   canDial(slot: Slot): boolean;
   dial(slot: Slot, port: number): Promise<Duplex>;
-  /** Its configs and secrets; no other file. */
-  readFile(slot: Slot, path: string): Promise<string>;
+  /** Its configs and secrets; null for any other file. */
+  readFile(slot: Slot, path: string): Promise<string | null>;
 };
+
+/** Resolves once it runs or has ended. The engine hands the stream over before that, on a busy node by seconds. */
+export async function forwarder(
+  engine: Engine,
+  id: string,
+  argv: readonly string[],
+  options: ExecOptions = {},
+): Promise<Duplex> {
+  const { promise, resolve } = Promise.withResolvers<unknown>();
+  const stream = await engine.exec(id, ['sh', '-c', 'echo >&2; exec "$@" 2>/dev/null', '-', ...argv], {
+    ...options,
+    onStderr: resolve,
+  });
+  stream.once('readable', resolve).once('error', resolve);
+  const timer = setTimeout(resolve, 10_000).unref();
+  await promise;
+  clearTimeout(timer);
+  stream.off('readable', resolve);
+  // A stream flows again only a turn after its last listener for `readable` has gone.
+  await setImmediate();
+  return stream;
+}
 
 export function neighboursIn(view: View, engine: Engine, manager: Manager): Neighbours {
   /** Images that have nothing to forward with. */
@@ -45,7 +68,7 @@ export function neighboursIn(view: View, engine: Engine, manager: Manager): Neig
       const [way] = waysTo(slot);
       if (way === undefined)
         throw new StackError('unreachable', 'no task on a connected node shares a network with it');
-      return engine.exec(way.container.id, forwardCommand(port, way.address), {
+      return forwarder(engine, way.container.id, forwardCommand(port, way.address), {
         onExit: (code) => void ((code === 126 || code === 127) && unfit.add(way.container.image)),
       });
     },
@@ -62,7 +85,7 @@ export function neighboursIn(view: View, engine: Engine, manager: Manager): Neig
         const { exitCode, output } = await engine.control.command(other.details.container.id, ['cat', same.path]);
         if (exitCode === 0) return output;
       }
-      throw new StackError('rejected', `${path} is on another node`);
+      return null;
     },
   };
 }

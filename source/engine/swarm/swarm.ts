@@ -3,7 +3,7 @@ import { closeTunnels, forwardCommand, tunnelTo } from '../tunnel.ts';
 import type { Control, Engine, UsageSampler } from '../types.ts';
 import { eventsOf, ofSlot } from './events.ts';
 import { managerAmong } from './manager.ts';
-import { neighboursIn } from './neighbours.ts';
+import { forwarder, neighboursIn } from './neighbours.ts';
 import type { Slot } from './slots.ts';
 import { serviceLabel } from './task.ts';
 import { type View, viewOf } from './view.ts';
@@ -20,8 +20,10 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
 
   async function dial(name: string, port: number) {
     const slot = await view.find(name);
-    if (slot === undefined) throw new StackError('not-running', `${name} is gone`);
-    return slot.near ? engine.exec(slot.details.container.id, forwardCommand(port)) : neighbours.dial(slot, port);
+    // A neighbour would wait for an answer from a dead address.
+    if (slot === undefined || (!slot.near && slot.details.container.state !== 'running'))
+      throw new StackError('not-running', `${name} does not run`);
+    return slot.near ? forwarder(engine, slot.details.container.id, forwardCommand(port)) : neighbours.dial(slot, port);
   }
 
   const swarm: Engine = {
@@ -52,9 +54,10 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     peers: async (container) => (far(container.id) ? [] : engine.peers(container)),
     async readFile(id, path) {
       const slot = await view.find(id);
-      return slot?.near === false
-        ? neighbours.readFile(slot, path)
-        : engine.readFile(slot?.details.container.id ?? id, path);
+      // Of a task on its own node too: Docker 20.10 hands out only the empty file that a secret is mounted on.
+      const given = slot === undefined ? null : await neighbours.readFile(slot, path);
+      if (given === null && slot?.near === false) throw new StackError('rejected', `${path} is on another node`);
+      return given ?? engine.readFile(slot?.details.container.id ?? id, path);
     },
     logs(id, ...rest) {
       const task = far(id)?.task;

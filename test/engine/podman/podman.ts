@@ -15,8 +15,9 @@ async function install(machine: Machine, suite: string): Promise<void> {
   await machine.sh(`printf '[engine]\\nruntime="runc"\\n' >/etc/containers/containers.conf
     rm "$(command -v docker)" "$(command -v dockerd)"
     useradd --create-home dev
-    install -d -o dev /run/user/dev{,/podman} /var/lib/containers/dev ~dev/.local{,/share}
-    ln -s /var/lib/containers/dev ~dev/.local/share/containers`);
+    install -d -o dev /run/user/dev{,/podman} /var/lib/containers/dev ~dev/.local{,/share} ~dev/.config{,/containers}
+    mount --mkdir --bind /var/lib/containers/dev ~dev/.local/share/containers
+    printf '[storage]\\ndriver="overlay"\\n' >~dev/.config/containers/storage.conf`);
   await ensureImages();
   // What network faults need is left out, so that Podman has an image to build.
   const wanted = /^(paws-top\/((etcd|patroni|redis|backend):latest|base:trixie)|debian:trixie-slim)$/;

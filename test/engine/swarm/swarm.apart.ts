@@ -99,14 +99,14 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
 
   test('a drained node is named as the reason, until it is active again', async () => {
     const screen = onManager('');
-    await screen.waitFor(/HOST.*sentinel2 +b /s, 60_000);
+    await screen.waitFor(/HOST.*sentinel2 +running +b /s, 60_000);
     await a.sh('docker node update --availability drain b');
     await expect
       .poll(() => reasons(a), soon)
       .toContainEqual(expect.stringMatching(/^node b is drained.*etcd2, patroni2/));
-    await screen.waitFor(/9\/13/, 60_000);
+    await screen.waitFor(/etcd2 +exited.*sentinel2 +exited/s, 60_000);
     await a.sh('docker node update --availability active b');
-    await screen.waitFor(/13\/13/, 120_000);
+    await screen.waitFor(/─ 13 running/, 120_000);
     expect((await status(a, '--wait')).verdict).toEqual(ok);
   });
 
