@@ -78,7 +78,13 @@ export function listeners(text: string): readonly number[] {
 const held = new Set(['01', '02', '08']);
 
 /** A TCP connection as one of its ends has it: its own port, the other end, its user, and what files know it by. */
-export type Socket = { readonly port: number; readonly peer: string; readonly uid: number; readonly inode: string };
+export type Socket = {
+  readonly port: number;
+  readonly peer: string;
+  readonly uid: number;
+  readonly inode: string;
+  readonly established: boolean;
+};
 
 /** The connections on the lines of /proc/net/tcp that somebody holds on to. */
 export function connectionsIn(text: string): readonly Socket[] {
@@ -88,7 +94,7 @@ export function connectionsIn(text: string): readonly Socket[] {
     const four = address.replace(/^0{16}FFFF0000/, '').replace(/^0{24}01000000$/, '0100007F');
     if (!held.has(state) || four.length !== 8) return [];
     const peer = `${Buffer.from(four, 'hex').reverse().join('.')}:${Number.parseInt(port, 16)}`;
-    return [{ port: Number.parseInt(own, 16), peer, uid: Number(uid), inode }];
+    return [{ port: Number.parseInt(own, 16), peer, uid: Number(uid), inode, established: state === '01' }];
   });
 }
 

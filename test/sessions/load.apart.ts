@@ -104,9 +104,9 @@ test('a query is planned and never run; one of a million characters stays text, 
   }
   await terminal.waitFor(/\[Sessions\]/);
   terminal.press('Enter');
-  await terminal.waitFor(/<b>&[\s\S]* of \d{4,}/);
+  await terminal.waitFor(/ of \d{4,}[\s\S]*<b>&/);
   terminal.press('G');
-  await terminal.waitFor(/end \*\//);
+  await terminal.waitFor(/\*\//);
   expect((await client.query('select last_value from users_id_seq')).rows).toEqual([{ last_value: '2' }]);
   expect(terminal.sent()).not.toMatch(/hush|\]0;title|\[41m/);
 });

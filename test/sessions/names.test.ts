@@ -8,12 +8,19 @@ const socket = (name: string, ageS: number, port: number) => ({
   port,
   peer: '127.0.0.1:5432',
   uid: 0,
+  established: name !== 'dead',
   inode: String(port),
   program: { name, startedS: 1_000 - ageS },
 });
 
 test('a program is known by its port, else by its age; where neither tells, it is not guessed', () => {
-  const sockets = [socket('direct', 900, 1), socket('old', 600, 2), socket('a', 300, 3), socket('b', 290, 4)];
+  const sockets = [
+    socket('dead', 900, 9),
+    socket('direct', 900, 1),
+    socket('old', 600, 2),
+    socket('a', 300, 3),
+    socket('b', 290, 4),
+  ];
   const sessions = [
     session('1', { port: 1 }),
     ...[500, 100, 90].map((ageS) => session(`${ageS}`, { ageMs: ageS * 1_000 })),

@@ -53,7 +53,7 @@ export function programsBehind(
   askedS: number,
 ): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
-  const left = new Map(sockets.map(({ port, program }) => [port, program]));
+  const left = new Map(sockets.filter(({ established }) => established).map(({ port, program }) => [port, program]));
   for (const { id, port } of sessions) {
     const program = left.get(port ?? 0);
     if (program !== undefined) names.set(id, program.name);

@@ -58,10 +58,16 @@ export function sessionScreen({ view, seen, key, more, top }: RowLayer, model: M
 
 const nameColumns = 11;
 
-/** Lines stay as they were written; a very long one goes in pieces, since wrapping measures all that is left each time. */
 const linesOf = ({ facts }: About, columns: number): readonly Spans[] =>
   facts.flatMap(([name, text]) =>
-    (text.match(/.{1,1000}(?: |$)|.{1,1000}/gmu) ?? [])
-      .flatMap((piece) => wrap(clean(piece, 2_002), columns - nameColumns))
+    (text.match(/.+/g) ?? [])
+      .flatMap((line) => wrapLong(clean(line, Infinity), columns - nameColumns))
       .map((line, index) => [span(fill(index === 0 ? name : '', nameColumns), 'faint'), span(line)]),
   );
+
+/** A piece at a time, since wrapping measures all that is left for each line. */
+function wrapLong(text: string, columns: number): readonly string[] {
+  const lines: string[] = [];
+  for (const [piece] of text.matchAll(/.{1,200}/gu)) lines.push(...wrap((lines.pop() ?? '') + piece, columns));
+  return lines;
+}

@@ -53,7 +53,7 @@ services:
 scope: shop
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
-bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 } ], pg_hba: [ host all all all md5, host replication all all md5 ] }
+bootstrap: { dcs: { loop_wait: 1, ttl: 20, retry_timeout: 7, postgresql: { use_pg_rewind: true, parameters: { wal_keep_size: 1GB } } }, initdb: [ { encoding: UTF8 } ], pg_hba: [ host all all all md5, host replication all all md5 ] }
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
@@ -75,7 +75,7 @@ function program(...words: readonly string[]) {
 }
 const container = (name: string) => ({ name, said: () => stack.compose('logs', '--no-log-prefix', name) });
 const connectedAt = async ({ said }: ReturnType<typeof container>): Promise<number> =>
-  Number((await said()).trim().split('\n').at(-1));
+  Number((await said()).match(/\d{13}/g)?.at(-1));
 
 test('after each change of leader those who stay behind are named within 3 s, and nobody else', {
   timeout: 60_000 + drills * 120_000,
