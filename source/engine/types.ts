@@ -122,6 +122,8 @@ export type Discovered = {
 };
 
 export type UsageSampler = {
+  /** No more often than that, where a sample is dear. */
+  readonly everyMs?: number;
   /** Samples only these containers; rates come from the sample before. Never throws: a failed container is an Error. */
   sample(
     containers: readonly { readonly id: string; readonly pid: number | null }[],

@@ -13,6 +13,8 @@ type Sample = RawUsage & { readonly atMs: number };
 type Watched = { readonly pid: number; readonly files: CgroupFiles | null; last: Sample | null };
 
 const deadlineMs = 3000;
+/** A request for each container each second would cost half of what all the rest of the screen does. */
+export const elsewhereEveryMs = 5000;
 
 /**
  * Samples from the kernel's files where the containers are this machine's, else from the engine's one-shot stats. Closed, it
@@ -55,6 +57,7 @@ export function usageSampler(
   }
 
   return {
+    everyMs: local ? 0 : elsewhereEveryMs,
     sample: async (targets) => {
       forgetAllBut(targets);
       const claims = new Map<string, UsageClaim | Error>();

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { countdown } from '../base/countdown.ts';
 import { toProblem } from '../base/errors.ts';
 import type { Told } from '../base/events.ts';
-import { patience } from '../base/patience.ts';
+import { distance, patience } from '../base/patience.ts';
 import { byName, type Container } from '../base/topology.ts';
 import type { ContainerDetails, Discovered, EngineEvent } from '../engine/types.ts';
 import { report as assess } from '../stack/assess.ts';
@@ -206,7 +206,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       engine && watch?.view.state === 'connected'
         ? usage.sample(engine, ofStack(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch tells of a lost engine
         : null;
-    await Promise.race([Promise.all([asked, sampled]), sleep(roundMs, undefined, { ref: false })]);
+    await Promise.race([Promise.all([asked, sampled]), sleep(roundMs * distance(), undefined, { ref: false })]);
     publish([], quick);
     over = true;
     await asked;

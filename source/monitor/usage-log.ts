@@ -8,6 +8,13 @@ import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts'
 export function createUsageLog(now: () => number) {
   const attempts = new Map<string, Attempts<UsageClaim>>();
   let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
+  let sampledAt = Number.NEGATIVE_INFINITY;
+  const everyMs = (): number => sampler?.sampler.everyMs ?? 0;
+  /** Rates take two samples. */
+  const isNew = ({ container }: ContainerDetails): boolean => {
+    const known = attempts.get(container.id);
+    return known === undefined || (known.problem === null && known.value?.cpuPercent === null);
+  };
 
   return {
     async sample(
@@ -17,6 +24,8 @@ export function createUsageLog(now: () => number) {
     ): Promise<void> {
       if (sampler?.engine !== engine) sampler = { engine, sampler: engine.usage() };
       const running = details.filter(({ container }) => container.state === 'running' && wanted(container.name));
+      if (performance.now() - sampledAt < 0.9 * everyMs() && !running.some(isNew)) return;
+      sampledAt = performance.now();
       const started = now();
       const sampled = await sampler.sampler.sample(running.map(({ container, pid }) => ({ id: container.id, pid })));
       for (const { container } of running) {
@@ -34,7 +43,7 @@ export function createUsageLog(now: () => number) {
     /** A container that is not sampled because it is off screen keeps an honest, ageing reading. */
     read(container: Container, at: number, intervalMs: number): Reading<UsageClaim> {
       const known = attempts.get(container.id);
-      return known === undefined ? neverRead : judge(known, at, intervalMs, container.state === 'running');
+      return known === undefined ? neverRead : judge(known, at, intervalMs + everyMs(), container.state === 'running');
     },
     keepOnly(ids: ReadonlySet<string>): void {
       for (const id of attempts.keys()) if (!ids.has(id)) attempts.delete(id);

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { distance } from '../../base/patience.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { report as assess } from '../../stack/assess.ts';
 import type { Level, Report } from '../../stack/report.ts';
@@ -41,7 +42,7 @@ async function once(monitor: Monitor): Promise<Report> {
   if (latest(monitor).verdict.level !== 'unknown') {
     await Promise.all([sleep(ratesMs), monitor.prove()]);
     // Who hangs has had his time already.
-    await Promise.race([monitor.refresh(), sleep(againMs, undefined, { ref: false })]);
+    await Promise.race([monitor.refresh(), sleep(againMs * distance(), undefined, { ref: false })]);
   }
   return latest(monitor);
 }

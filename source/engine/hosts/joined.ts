@@ -4,6 +4,7 @@ import { patience } from '../../base/patience.ts';
 import { atHost } from '../../base/topology.ts';
 import { hostIn, joinHosts } from '../address.ts';
 import type { ContainerDetails, Control, Engine, UsageSampler } from '../types.ts';
+import { elsewhereEveryMs } from '../usage.ts';
 import { allLost, eventsOf, happenedOn } from './events.ts';
 import { createHost, type Host, unlessOurs } from './host.ts';
 
@@ -143,6 +144,7 @@ function keep(host: Host, { container, ...rest }: ContainerDetails): ContainerDe
 function usageOn(hosts: readonly Host[]): UsageSampler {
   const samplers = new WeakMap<Engine, UsageSampler>();
   return {
+    everyMs: elsewhereEveryMs,
     async sample(containers) {
       const each = hosts.map((host) =>
         host.tried((engine) => {
