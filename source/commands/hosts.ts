@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { candidates, hostsIn, joinHosts, projectFileNames } from '../engine/address.ts';
+import { candidates, chosen, hostsIn, joinHosts, projectFileNames } from '../engine/address.ts';
 import { surroundings } from '../engine/surroundings.ts';
 import type { Flags } from './flags.ts';
 
@@ -24,6 +24,7 @@ export async function withHosts(flags: Flags, command: string | null, env: NodeJ
   }
   const places = host === undefined ? unnamed(env) : named.flatMap((one) => candidates(one, surroundings(env)));
   const far = places.filter(({ address }) => address.startsWith('ssh://'));
+  env[chosen.farEngine] = far[0] === places[0] ? (far[0]?.address ?? '') : '';
   if (isLive && far.length > 0 && process.stdin.isTTY) {
     const { lineTo } = await import('../engine/ssh/line.ts');
     // One after the other, or their questions would mix.
@@ -52,5 +53,7 @@ async function hostsOfProject(env: NodeJS.ProcessEnv): Promise<string | undefine
   const text = await (await import('../engine/text-file.ts')).readText(path);
   if (!/^[^#\r\n]*\bhosts["']?\s*:/m.test(text)) return undefined;
   const { hosts } = (await import('../engine/project-file.ts')).parseProjectFile(text, path, env);
-  return hosts === undefined ? undefined : joinHosts(hosts);
+  if (hosts === undefined) return undefined;
+  env[chosen.hostsFile] = path;
+  return joinHosts(hosts);
 }

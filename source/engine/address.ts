@@ -10,6 +10,9 @@ export const listedPath = (address: string | null): string | null =>
 
 export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
 
+/** Variables that are set at the start: the address of an engine over ssh, and the project's file that has named the hosts. */
+export const chosen = { farEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
+
 /** Several engines where the address of one stands, as in the journal. */
 export function joinHosts(hosts: readonly string[]): string {
   const withScheme = (host: string) =>

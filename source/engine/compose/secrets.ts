@@ -3,6 +3,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { StackError } from '../../base/errors.ts';
+import { chosen } from '../address.ts';
 import { stateDir, writePrivately } from '../state-dir.ts';
 import type { ContainerDetails } from '../types.ts';
 import type { ComposeFile } from './compose-file.ts';
@@ -10,9 +11,13 @@ import type { Variables } from './compose-variables.ts';
 
 export type SecretsSource = 'kept' | 'recovered' | 'made' | 'completed' | 'none-needed';
 
-/** Where a project's secrets are kept, readable only by their owner. */
+/**
+ * Where a project's secrets are kept, readable only by their owner. One of the same name over ssh has other data, and so other
+ * passwords: `down --volumes` there must not lock away the data here.
+ */
 export function secretsFile(env: NodeJS.ProcessEnv, project: string): string {
-  return join(stateDir(env, project), 'secrets.env');
+  const far = env[chosen.farEngine]?.replace('ssh://', '').replaceAll(/[^\w.@-]+/g, '_');
+  return join(stateDir(env, project), far ? `secrets.${far}.env` : 'secrets.env');
 }
 
 /**

@@ -67,6 +67,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
       const sampler = engine.usage();
       const elsewhere = new StackError('unreachable', "only its own node's engine measures it");
       return {
+        ...sampler,
         sample: async (all) =>
           new Map([
             ...all.map(({ id }) => [id, elsewhere] as const),

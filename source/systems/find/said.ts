@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Member, systemLabel } from '../../base/topology.ts';
-import { projectFileNames } from '../../engine/address.ts';
+import { chosen, projectFileNames } from '../../engine/address.ts';
 import type { ProjectFile, SaidService, Settings } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, Discovered } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
@@ -21,8 +21,7 @@ export const projectFileIn = (folder: string): string | null =>
 export async function saidOf(containers: readonly ContainerDetails[]): Promise<ProjectFile | null> {
   const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
   // Compose files on other hosts can't be read from here.
-  if (containers.some(({ container }) => container.host !== undefined)) folders.add(process.cwd());
-  const path = [...folders].map(projectFileIn).find((one) => one !== null);
+  const path = process.env[chosen.hostsFile] ?? [...folders].map(projectFileIn).find((one) => one !== null);
   if (path === undefined) return null;
   const [{ readText }, { parseProjectFile }, { checkSystems }] = await Promise.all([
     import('../../engine/text-file.ts'),
@@ -38,11 +37,8 @@ export async function saidOf(containers: readonly ContainerDetails[]): Promise<P
 }
 
 /** Of the same project alone: others have a `db`, too. */
-const saidAs = (
-  { path, services, hosts }: ProjectFile,
-  { container, labels }: ContainerDetails,
-): SaidService | undefined =>
-  labels[folderLabel] === dirname(path) || hosts !== undefined
+const saidAs = ({ path, services }: ProjectFile, { container, labels }: ContainerDetails): SaidService | undefined =>
+  labels[folderLabel] === dirname(path) || path === process.env[chosen.hostsFile]
     ? (services[container.service ?? ''] ?? services[container.name])
     : undefined;
 

@@ -6,6 +6,7 @@ import { imageStates } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { ensureNettools } from '../../../source/engine/nettools.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
+import { stateDir } from '../../../source/engine/state-dir.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { createLan, createMachine, type Machine } from '../../helpers/machine.ts';
 import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../../helpers/pty.ts';
@@ -33,7 +34,8 @@ export async function createSite<Name extends string>(prefix: string, names: rea
   const [lan, desk] = await Promise.all([createLan(prefix), createMachine('desk')]);
   await lan.join(desk);
   if ((await desk.sh('command -v ssh || true')) === '') await desk.install('openssh-client');
-  const key = await desk.sh(`mkdir -p ~/.ssh; mount -t tmpfs -o mode=700 tmpfs ~/.ssh
+  const key =
+    await desk.sh(`for own in ~/.ssh ${stateDir(process.env, '')}; do mount --mkdir -t tmpfs -o mode=700 tmpfs $own; done
     ssh-keygen -qt ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`);
   const servers = await Promise.all(
     names.map(async (name): Promise<Server> => {

@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { secretsFile } from '../../../source/engine/compose/secrets.ts';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import type { CliOptions } from '../../helpers/cli.ts';
 import type { Machine } from '../../helpers/machine.ts';
 import type { PtyTerminal } from '../../helpers/pty.ts';
-import { eventually } from '../../helpers/stack.ts';
+import { eventually, project } from '../../helpers/stack.ts';
 import { createSite, type Server, type Site, terminalOn } from './site.ts';
 
 let site: Site<'far'>;
@@ -204,8 +205,11 @@ test('killed during a drill, its fault is undone over the login that only a pass
   await desk.until('! pgrep -x ssh', 90);
 });
 
-test('down leaves nothing there', patient, async () => {
+test('down leaves nothing there, and the passwords of a stack of that name here', patient, async () => {
+  const own = secretsFile(process.env, project);
+  await desk.run('touch', own);
   const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
   expect(code, stderr).toBe(0);
   expect(await far.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
+  expect(await desk.sh(`ls ${own.replace('.env', '*')}`)).toBe(own);
 });
