@@ -4,7 +4,7 @@ import { StackError } from '../base/errors.ts';
 import { joinHosts, listedAddress } from '../engine/address.ts';
 import { commandOf, commands } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
-import { flagText, kebab } from './flag-line.ts';
+import { flagText, flagWords, kebab } from './flag-line.ts';
 import { flagTable, notices, receiverKinds } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 import { commandHelp, helpText } from './help.ts';
@@ -49,7 +49,8 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   }
   if (!(flags.timeout > 0)) throw new StackError('usage', '--timeout takes seconds, more than 0');
   const timeout = Math.min(flags.timeout * 1_000, longestMs);
-  const interval = Math.min(flags.interval, longestMs);
+  const isSaid = joined.some((word) => word.startsWith('--interval'));
+  const interval = isSaid ? Math.min(flags.interval, longestMs) : Number(flagWords('interval', command).default);
   if (!(flags.speed > 0)) throw new StackError('usage', '--speed takes a number, more than 0');
   const { notify = [] } = flags;
   const ways: readonly string[] = command === null ? flagTable.notify.fill : receiverKinds;

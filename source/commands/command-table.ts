@@ -181,10 +181,12 @@ export const commands: Readonly<Record<string, Command>> = {
     flags: ['listen', 'notify', 'heartbeat', 'observe'],
     own: {
       notify: { does: `who is told of incidents: ${receiverKinds.join(', ')}`, fill: receiverKinds },
+      interval: { default: 3_000 },
       observe: { does: 'as up --observe starts it: end when its Prometheus is gone' },
     },
     does: 'watch without a screen: serve Prometheus, and send alerts',
     more: [
+      'While all is well it asks the members every 3 s, unless --interval says otherwise.',
       'Receivers come from PAWS_WEBHOOK_URL, PAWS_NTFY_URL, PAWS_SLACK_URL, PAWS_TEAMS_URL and PAWS_NOTIFY_COMMAND, or from notify in .paws-top.yaml. Ctrl+C ends it.',
     ],
     exits: { 0: 'done', 1: 'failed' },

@@ -4,6 +4,7 @@ import type { Incident } from '../stack/incidents.ts';
 import { takesWrites } from '../stack/parts.ts';
 import { isWritable } from '../stack/writable.ts';
 import type { DrillReport, DrillVerdict } from '../systems/kit/drills/types.ts';
+import { systemCalled } from '../systems/systems.ts';
 import type { Family, Labels, Sample } from './exposition.ts';
 import { clustersOf, gauge } from './gauges.ts';
 
@@ -56,7 +57,7 @@ export function createCounters(): Counters {
     if (parts.has(system)) return;
     parts.add(system);
     for (const cause of causes) ended.add({ system, cause }, 0);
-    if (takesWrites(system)) drillOutage.add({ system }, 0);
+    if (systemCalled(system)?.writes !== undefined) drillOutage.add({ system }, 0);
   }
   meet('engine');
   meet('containers');

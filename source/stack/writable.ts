@@ -5,8 +5,8 @@ import { takesWrites } from './parts.ts';
 
 /** Whether a cluster takes writes; null: nobody can tell, or it is none that does. */
 export function isWritable(system: Name, report: Shape['report']): boolean | null {
-  if (!takesWrites(system) || report.verdict === 'unknown') return null;
   if ('unwrittenMs' in report) return false;
+  if (!takesWrites(system) || report.verdict === 'unknown') return null;
   if (report.writable !== undefined) return report.writable;
   // Where the keys are shared out, there is no one leader.
   return report.verdict !== 'down' && ('masters' in report || (systems[system] as System).leader?.(report) !== null);

@@ -107,3 +107,14 @@ test.each([
   expect(said).toMatch(message);
   expect(said).not.toContain('\n');
 });
+
+test('metrics asks less often than the screen, unless it is told to', () => {
+  expect(parse('metrics')).toMatchObject({ flags: { interval: 3_000 } });
+  expect(parse('metrics', '--interval=1000')).toMatchObject({ flags: { interval: 1_000 } });
+});
+
+test('--notify takes one way of the terminal, and receivers; without a screen only those', () => {
+  expect(parse('--notify', 'bell', '--notify', 'slack')).toMatchObject({ flags: { notify: ['bell', 'slack'] } });
+  expect(() => parse('--notify', 'bell', '--notify', 'osc9')).toThrow('only one of');
+  expect(() => parse('metrics', '--notify', 'bell')).toThrow('--notify takes webhook');
+});

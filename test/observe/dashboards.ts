@@ -64,10 +64,17 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
       stat('Outage in drills', bySystem(inRange('paws_top_drill_outage_seconds_total')), 's'),
     ],
     [
-      graph('Alerts that fire', {
-        '{{alertname}}':
-          'count by (alertname) (ALERTS{alertstate="firing"}) or on () label_replace(vector(0), "alertname", "none", "", "")',
-      }),
+      states(
+        'Alerts',
+        {
+          '{{alertname}}':
+            'max by (alertname) (ALERTS{alertstate="firing"}) or on () label_replace(vector(0), "alertname", "none", "", "")',
+        },
+        [
+          ['calm', 'green'],
+          ['fires', 'red'],
+        ],
+      ),
       graph('Replication lag', byMember('paws_top_member_lag_bytes'), 'bytes'),
     ],
   ]),
@@ -76,7 +83,7 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
     [
       graph('Commits', byMember('sum by (member) (rate(pg_stat_database_xact_commit[1m]))'), 'ops'),
       graph('Connections', byMember('sum by (member) (pg_stat_database_numbackends)')),
-      graph('Timeline', byMember('patroni_postgres_timeline')),
+      graph('Timeline', byMember('patroni_postgres_timeline > 0')),
     ],
     [
       graph('Replay lag', byMember('paws_top_member_lag_bytes{system="patroni"}'), 'bytes'),

@@ -40,7 +40,11 @@ export async function metrics({ flags, env, stderr, ended }: CommandMeans): Prom
     counters.see(view, performance.now());
     const { stack, verdict } = view.report;
     if (verdict.level !== level) say([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
+    const isFirst = level === null;
     level = verdict.level;
+    // Bad news quickens the polls, so that the end of what began before the start is timed well, too.
+    if (isFirst && level !== 'ok')
+      monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', text: `found ${level}` });
   });
   const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.drilled);
   setFlagsFromString('--semi-space-growth-factor=1'); // as for the screen: it runs all day
