@@ -5,11 +5,14 @@ const word = String.raw`(?:passw(?:or)?d|secret|token|api[_-]?key)\w{0,20}`;
 const quoted = new RegExp(String.raw`(${word}(?:\s+|["\)]{0,2}(?:::text)?\s*=\s*)|\bcrypt\(\s*)${literal}`, 'gi');
 /** `password=x` of connection strings, URLs and variables; `"password": "x"`. */
 const assigned = new RegExp(String.raw`(${word}(?:\s*=\s*|"\s*:\s*))(?:"[^"]*"?|(?!\$\d+\b|crypt\()[^\s';&]+)`, 'gi');
+const marked = /passw|secret|token|key|crypt|:\/\//i;
 
 /** A statement, command or URL without what stands where passwords do. A value that nothing marks as one stays. */
 export const withoutPasswords = (text: string): string =>
-  text
-    .replace(/(password\s*=\s*)''[^']+''/gi, '$1…')
-    .replace(quoted, "$1'…'")
-    .replace(assigned, '$1…')
-    .replace(/(:\/\/[^\s:@/']*:)[^\s/']+@/g, '$1…@');
+  !marked.test(text)
+    ? text
+    : text
+        .replace(/(password\s*=\s*)''[^']+''/gi, '$1…')
+        .replace(quoted, "$1'…'")
+        .replace(assigned, '$1…')
+        .replace(/(:\/\/[^\s:@/']*:)[^\s/']+@/g, '$1…@');

@@ -4,6 +4,8 @@ import { containersByAddress } from '../monitor/clients/names.ts';
 import {
   type At,
   keyOf,
+  type PlacedSession,
+  type Session,
   type SessionRow,
   type SessionsSeen,
   type SessionView,
@@ -52,7 +54,7 @@ export async function openSource(view: SessionView, way: Access): Promise<Source
     case 'clients':
       return from(clients?.sessions, async (sessions, at, ground) => {
         const clientOf = await naming.ofSessions(sessions, ground);
-        const rows = sessions.map((one) => Object.assign({ key: keyOf(at, one.id), client: clientOf(one) }, at, one));
+        const rows = sessions.map((one) => rowOf(one, at, clientOf(one)));
         if (view === 'sessions') return { rows };
         return { talks: [...Map.groupBy(rows, ({ client }) => client)].map(([client, of]) => talkOf(at, client, of)) };
       });
@@ -67,6 +69,32 @@ export async function openSource(view: SessionView, way: Access): Promise<Source
       return from(clients?.keys, ({ largest, ...scan }, at) => ({ keys: placed(at, largest), scans: [scan] }));
   }
 }
+
+/** Field by field, and with its place: V8 makes a slow dictionary of so many that are spread or added. */
+const rowOf = (one: Session, at: Omit<At, 'key'>, client: string): Required<PlacedSession> => ({
+  key: keyOf(at, one.id),
+  client,
+  system: at.system,
+  member: at.member,
+  leads: at.leads,
+  role: at.role,
+  id: one.id,
+  user: one.user,
+  database: one.database,
+  application: one.application,
+  address: one.address,
+  port: one.port,
+  ageMs: one.ageMs,
+  transactionMs: one.transactionMs,
+  state: one.state,
+  sinceMs: one.sinceMs,
+  waits: one.waits,
+  blockedBy: one.blockedBy,
+  query: one.query,
+  statement: one.statement,
+  depth: 0,
+  holdsUp: 0,
+});
 
 function talkOf(at: Omit<At, 'key'>, client: string, sessions: readonly SessionRow[]): Talk {
   const states = Map.groupBy(sessions, ({ state, blockedBy }) => (blockedBy.length > 0 ? 'held up' : state));

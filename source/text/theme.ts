@@ -63,7 +63,7 @@ export function themeFor(env: Readonly<Record<string, string | undefined>>): The
 
 const substitutes: Record<string, string> = Object.fromEntries(
   [
-    ['╭╮╰╯', '++++'],
+    ['╭╮╰╯└', '+++++'],
     ['─│▏', '-|_'],
     ['▁▂▃▄▅▆▇█', '_.-=+*%#'],
     ['●▲✖★✔', 'o!X*+'],

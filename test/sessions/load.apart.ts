@@ -153,8 +153,13 @@ test('500 sessions: who uses them up is told; the screen takes less than 5 % of 
   const used = cpuMeter([terminal.pid]);
   await sleep(30_000);
   const msASecond = used() / 30;
+  terminal.press('Q');
+  const usedWithout = cpuMeter([terminal.pid]);
+  await sleep(10_000);
   const [p50, p99] = [0.5, 0.99].map((share) => Math.round(Number(quantile(keys, share))));
-  process.stdout.write(`500 sessions: ${(msASecond / 10).toFixed(1)} % of a core; a key ${p50} ms, p99 ${p99} ms\n`);
+  process.stdout.write(
+    `500 sessions: ${(msASecond / 10).toFixed(1)} % of a core (the overview: ${usedWithout() / 100} %); a key ${p50} ms, p99 ${p99} ms\n`,
+  );
   await root.query('commit');
   await Promise.all(waiting);
   within(msASecond, 50);

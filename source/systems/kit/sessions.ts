@@ -17,7 +17,7 @@ export type Session = {
   /** How long it has been connected at least, ms. */
   readonly ageMs: number;
   /** How long its transaction has been open, ms; absent: it has none. */
-  readonly transactionMs?: number;
+  readonly transactionMs?: number | undefined;
   /** `active`, `idle`, `idle in transaction` … */
   readonly state: string;
   /** How long it has been in that state, ms. */
@@ -29,7 +29,7 @@ export type Session = {
   /** What it runs, or has run last. */
   readonly query: string;
   /** The same with its passwords, to be planned and never shown. `partial`: its beginning. */
-  readonly statement?: { readonly text: string; readonly partial: boolean };
+  readonly statement?: { readonly text: string; readonly partial: boolean } | undefined;
 };
 
 /** A command that took long; `at`: epoch ms. */

@@ -6,6 +6,7 @@ import type { Feature } from '../feature.ts';
 import { layered, replaceTop, type UiState } from '../layers.ts';
 
 export const views: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
+const manyRows = 100;
 const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
 
 /** `session`: the key of the selected row; null: the first. */
@@ -144,8 +145,12 @@ export const sessionsFeature: Feature = {
       },
       follow: (_, now) => follow(now),
       begin() {
+        let before = 0;
         const unsubscribe = sessions?.latest.subscribe(() => {
-          if (listOf(state()) !== undefined) redraw();
+          const rows = sessions.latest.get()?.rows.length ?? 0;
+          // A long list goes with the frame that each second has anyway.
+          if (listOf(state()) !== undefined && Math.min(before, rows) < manyRows) redraw();
+          before = rows;
         });
         return () => {
           unsubscribe?.();

@@ -62,7 +62,7 @@ const sessionOf = (row: Row): Session => ({
   address: row.address,
   port: row.port,
   ageMs: row.age_ms ?? 0,
-  ...(row.transaction_ms === null ? {} : { transactionMs: row.transaction_ms }),
+  transactionMs: row.transaction_ms ?? undefined,
   state: row.state ?? 'active', // an autovacuum has none
   sinceMs: Math.max(0, row.since_ms ?? 0),
   waits: row.waits,
