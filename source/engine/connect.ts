@@ -77,7 +77,11 @@ async function connect(candidate: Candidate, env: Options['env']): Promise<Engin
   const [told, info] = await Promise.all([
     getJson(docker, { what: 'version', path: '/version', deadlineMs }),
     getJson(docker, { what: 'info', path: '/info', deadlineMs }) as Promise<
-      Info & { SecurityOptions?: string[] | null; Swarm?: { NodeID?: string; ControlAvailable?: boolean } }
+      Info & {
+        SecurityOptions?: string[] | null;
+        Rootless?: boolean;
+        Swarm?: { NodeID?: string; ControlAvailable?: boolean };
+      }
     >,
   ]);
   const version = toVersion(told);
@@ -89,7 +93,8 @@ async function connect(candidate: Candidate, env: Options['env']): Promise<Engin
     ...(info.Swarm?.NodeID
       ? { node: { id: info.Swarm.NodeID, manages: info.Swarm.ControlAvailable === true, docker } }
       : {}),
-    rootless: info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
+    // Podman 4.3 has it in a field of its own only.
+    rootless: info.Rootless ?? info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
     version: async () => version,
     clientEnvironment: () => clientEnvironment(candidate, line),
   });

@@ -41,6 +41,13 @@ test('a container is put back on its network with the address that it had', asyn
   expect(asked).toMatchObject({ EndpointConfig: { IPAMConfig: { IPv4Address: '172.28.3.3' }, Aliases: ['redis3'] } });
 });
 
+test('4.3 is rootless without saying so among its security options', async () => {
+  const info = { Name: 'box', Rootless: true, SecurityOptions: ['name=seccomp,profile=default'] };
+  const engine = await connectEngine({ host: (await httpEngine({ ...standard, '/info': info })).address, env: {} });
+  onTestFinished(engine.close);
+  expect(engine.rootless).toBe(true);
+});
+
 test('health stands at the top of an event', () => {
   expect(read(events['4.3'].health_status)?.action).toBe('health_status: starting');
   expect(read(events['5.4'].health_status)?.action).toBe('health_status: healthy');

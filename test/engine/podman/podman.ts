@@ -56,6 +56,8 @@ export function testPodman(version: string, suite: string): void {
       await eventually(() => sh('podman --remote ps'), 60_000);
     });
 
+    afterAll(() => sh('podman kill --all'));
+
     test('up ends with a healthy stack, though nobody runs health checks', async () => {
       expect(await sh('paws-top up full --install 2>&1')).toContain(`engine: Podman ${version}`);
       const { verdict, containers } = await status();
@@ -89,6 +91,11 @@ export function testPodman(version: string, suite: string): void {
       expect(redis?.members.map(({ name }) => name)).toEqual(['cache']);
     });
 
+    test('it is drilled too, without a published port', async () => {
+      const report: DrillReport = JSON.parse(await sh('paws-top drill etcd-leader-kill --yes --json'));
+      expect(report).toMatchObject({ verdict: 'passed', healed: true });
+    });
+
     test('lines that are stamped with the same second come once each, in their order, across a restart', async () => {
       const text = await sh(`paws-top logs talker --follow --tail 20 >~/log &
         until grep -q 'line 50$' ~/log; do sleep 0.2; done
@@ -100,8 +107,17 @@ export function testPodman(version: string, suite: string): void {
   });
 }
 
+const voters = ['one', 'two', 'three'];
+const etcd = (name: string): string => `
+  ${name}:
+    image: localhost/paws-top/etcd
+    command: etcd --name ${name} --data-dir /var/lib/etcd/data
+      --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://${name}:2379
+      --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://${name}:2380
+      --initial-cluster ${voters.map((voter) => `${voter}=http://${voter}:2380`)}`;
+
 const shop = `
-services:
+services:${voters.map(etcd).join('')}
   cache:
     image: localhost/paws-top/redis
     command: redis-server --protected-mode no
