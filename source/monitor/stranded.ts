@@ -18,9 +18,10 @@ import { later } from './later.ts';
 const graceMs = 2_100;
 /** Who only tries one member after the other is at none for so long. */
 const passingMs = 1_000;
-/** How often it is looked at: in the first minute where that takes no command in a container, and else. */
+/** How often it is looked at: in the first minute where that is cheap, and else. */
 const quickMs = 250;
 const quickForMs = 60_000;
+const fewContainers = 40;
 const againMs = 2_000;
 /** Who has not found it by then is told of until he has; nobody new is looked for. */
 const longestMs = 300_000;
@@ -57,6 +58,8 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
       level: 'info',
       text,
     });
+  const failed = (error: unknown): void =>
+    say(`whom clients are connected to is not known: ${toProblem(error).message}`);
   const heldAs = (one: Stranded, among = held) => among.find((other) => strandedKey(other) === strandedKey(one));
 
   function hold(now: readonly Stranded[]): void {
@@ -79,10 +82,11 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
         if (engine != null && snapshot !== undefined && view.state === 'connected') {
           await work(holding, { engine, snapshot, details, access: discovered?.access ?? [] });
         }
-        const isQuick = engine?.local === true && moved.some(({ at }) => performance.now() - at < quickForMs);
+        const isCheap = engine?.local === true && (snapshot?.containers.length ?? 0) <= fewContainers;
+        const isQuick = isCheap && moved.some(({ at }) => performance.now() - at < quickForMs);
         if (moved.length > 0) again.within(isQuick ? quickMs : againMs);
       })
-      .catch((error: unknown) => say(`whom clients are connected to is not known: ${toProblem(error).message}`));
+      .catch(failed);
   }
 
   async function sample(by: Holding, ground: Ground): Promise<void> {
@@ -95,8 +99,12 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
     hold(found.filter((one) => heldAs(one) || isSure(one)).map((one) => ({ ...heldAs(one), ...one })));
     moved = moved.filter((move) => now - move.at < longestMs || held.some((one) => isAbout(move, one)));
     if (held.length === 0 || now - askedAt < againMs) return;
-    askedAt = now;
-    hold(await by.withWrites(held, ground));
+    // Beside the next looks: a member or its log may take seconds.
+    askedAt = Infinity;
+    by.withWrites(held, ground).then((asked) => {
+      askedAt = performance.now();
+      hold(held.map((one) => ({ ...heldAs(one, asked), ...one })));
+    }, failed);
   }
 
   /** Of a change before we watched any other member may be the former leader: who holds on to one is named with a cause. */

@@ -61,7 +61,12 @@ export async function openSource(view: SessionView, way: Access): Promise<Source
     case 'slow':
       return from(clients?.slow, (slow, at, { containers }) => {
         const byAddress = containersByAddress(containers);
-        return { slow: placed(at, slow).map((one) => ({ ...one, client: byAddress.get(one.address) ?? one.address })) };
+        return {
+          slow: placed(at, slow).map((one) => ({
+            ...one,
+            client: byAddress.get(one.address) ?? (one.application || one.address),
+          })),
+        };
       });
     case 'refusals':
       return from(clients?.refusals, (refusals, at) => ({ refusals: placed(at, refusals) }));

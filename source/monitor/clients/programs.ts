@@ -34,20 +34,25 @@ export function createPrograms(): (isMeant: (peer: string) => boolean) => Promis
 // Processes end while they are looked at, and those of others are closed to us: both tell nothing.
 const entries = (path: string): Promise<readonly string[]> => readdir(path).catch(() => []);
 
-function inodeAt(path: string): string {
+function linkAt(path: string): string {
   try {
-    return /^socket:\[(\d+)\]$/.exec(readlinkSync(path))?.[1] ?? '';
+    return readlinkSync(path);
   } catch {
     return '';
   }
 }
 
-/** The newest processes first, until all are found. */
+const inodeAt = (path: string): string => /^socket:\[(\d+)\]$/.exec(linkAt(path))?.[1] ?? '';
+
+/** The newest processes on our own network first, until all are found. */
 async function ownersOf(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string, Program | null>> {
   const found = new Map<string, Program | null>();
   if (inodes.size === 0) return found;
   const pids = (await entries('/proc')).map(Number).filter(Number.isInteger);
+  const network = linkAt('/proc/self/ns/net');
   for (const pid of pids.sort((a, b) => b - a)) {
+    // Threads of the kernel have no program.
+    if (linkAt(`/proc/${pid}/ns/net`) !== network || linkAt(`/proc/${pid}/exe`) === '') continue;
     const files = await entries(`/proc/${pid}/fd`);
     const own = files.map((fd) => inodeAt(`/proc/${pid}/fd/${fd}`)).filter((inode) => inodes.has(inode));
     const program = own.length === 0 ? null : programOf(pid);

@@ -46,7 +46,7 @@ const sessions = listing<PlacedSession>({
       ),
       sort: () => 0, // the way back to the tree
     },
-    memberColumn,
+    { ...memberColumn, keep: 3 },
     clientColumn,
     {
       ...nameColumn('STATE', 8, 20, stateOf),

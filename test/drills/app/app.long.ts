@@ -44,14 +44,16 @@ test(
       .split('\n')
       .map(Number)
       .sort((a, b) => a - b);
+    let apartMs = 0;
     for (const { drill, apps, startedAt, endedAt } of JSON.parse(stdout).runs) {
       const during = times.filter((at) => at >= Date.parse(startedAt) && at <= Date.parse(endedAt));
       const gap = Math.max(...during.map((at, index) => at - (during[index - 1] ?? at)));
       const [app] = apps;
       process.stdout.write(`${drill}: out for ${app.outageMs} ms, by curl ${gap} ms, its own ${app.ownMs} ms\n`);
       expect(app).toMatchObject({ app: url, backMs: expect.any(Number) });
-      within(Math.abs(app.outageMs - gap), 200);
+      apartMs = Math.max(apartMs, Math.abs(app.outageMs - gap));
     }
+    within(apartMs, 200);
   },
   drills.length * 80_000,
 );

@@ -97,6 +97,7 @@ test('after each change of leader those who stay behind are named within 3 s, an
       .filter(({ at }) => at >= since);
 
   let mendedAt = 0;
+  let slowestMs = 0;
   for (let run = 0; run < drills; run += 1) {
     for (const one of keepers) await eventually(async () => (await connectedAt(one)) > mendedAt || null, 30_000);
     const member = (await well()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
@@ -132,11 +133,12 @@ test('after each change of leader those who stay behind are named within 3 s, an
       ),
     );
     process.stdout.write(`${drill} of ${member}: named after ${took.join(', ')} ms\n`);
-    within(Math.max(...took), 3_000);
+    slowestMs = Math.max(slowestMs, ...took);
 
     mendedAt = Date.now();
     keeper.child.kill('SIGHUP');
     await stack.compose('exec', 'keeps', 'node', '-e', 'process.kill(1, "SIGHUP")');
     await eventually(async () => (await told('no longer holds on', mendedAt)).length === 2 || null, 15_000);
   }
+  within(slowestMs, 3_000);
 });
