@@ -64,7 +64,9 @@ export async function socketsOf(
   const tables = ['net/tcp', 'net/tcp6'];
   if (command !== null) return (await command(id, ['cat', ...tables.map((table) => `/proc/${table}`)])).output;
   const read = (table: string) => readFile(`/proc/${pid}/${table}`, 'utf8').catch(() => ''); // without IPv6, or just ended
-  return (await Promise.all(tables.map(read))).join('\n');
+  // For each table the kernel walks the connections of the whole machine, some 10 ms; that one is empty it says at once.
+  const used = /^TCP6: inuse 0$/m.test(await read('net/sockstat6')) ? ['net/tcp'] : tables;
+  return (await Promise.all(used.map(read))).join('\n');
 }
 
 /** Lines of /proc/net/tcp: `0: 00000000:1F48 00000000:0000 0A …`, where 0A is LISTEN; without those on the loopback. */

@@ -19,7 +19,7 @@ const graceMs = 2_100;
 /** Who only tries one member after the other is at none for so long. */
 const passingMs = 1_000;
 /** How often it is looked at: in the first minute where that is cheap, and else. */
-const quickMs = 250;
+const quickMs = 1_000;
 const quickForMs = 60_000;
 const fewContainers = 40;
 const againMs = 2_000;
@@ -143,7 +143,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
             .map((move) => (move.system === system && move.to === before.name ? { ...move, to } : move))
             .filter((move) => move.from !== move.to);
           again.stop();
-          again.within(0);
+          again.within(graceMs - passingMs);
         }
       }
     },
