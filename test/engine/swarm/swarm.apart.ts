@@ -85,8 +85,8 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
     expect((await status(a, '--wait')).containers).toHaveLength(13);
   });
 
-  test.each(['redis-master-kill', 'patroni-leader-kill'])(
-    '%s waits for Swarm, and starts nothing beside it',
+  test.each(['redis-master-kill', 'patroni-leader-kill', 'redis-master-partition'])(
+    '%s is healed, with no container started beside those of Swarm',
     async (drill) => {
       await status(a, '--wait');
       const report: DrillReport = JSON.parse(
@@ -96,6 +96,21 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
       expect(await Promise.all([a, b].map((node) => node.sh('docker ps --quiet | wc -l')))).toEqual(['9', '4']);
     },
   );
+
+  test('a switchover needs no engine but that of the manager', async () => {
+    await status(a, '--wait');
+    expect(JSON.parse(await sh(a, 'paws-top drill patroni-switchover --yes --json'))).toMatchObject({
+      verdict: 'passed',
+    });
+  });
+
+  test('a node whose cable is pulled is named as the reason', async () => {
+    await b.sh('ip link set eth0 down');
+    await expect.poll(() => reasons(a), soon).toContainEqual(expect.stringMatching(/^node b is down/));
+    await b.sh('ip link set eth0 up');
+    await a.until('[ $(docker service ls | grep -c " 1/1 ") = 13 ]');
+    expect((await status(a, '--wait')).verdict).toEqual(ok);
+  });
 
   test('a drained node is named as the reason, until it is active again', async () => {
     const screen = onManager('');
