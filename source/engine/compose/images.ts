@@ -101,9 +101,12 @@ export async function labelsOf(cli: Run, names: readonly string[]): Promise<Map<
   const images: { RepoTags?: string[]; Config?: { Labels?: Record<string, string> | null } }[] = JSON.parse(
     stdout || '[]',
   );
+  // Podman puts the first before a name that it loads, the second before one that Compose has it build.
   return new Map(
     images.flatMap((image) =>
-      (image.RepoTags ?? []).map((tag) => [tag.replace(/^localhost\//, ''), image.Config?.Labels ?? {}] as const),
+      (image.RepoTags ?? []).map(
+        (tag) => [tag.replace(/^(localhost|docker\.io)\//, ''), image.Config?.Labels ?? {}] as const,
+      ),
     ),
   );
 }

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { labelsOf } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { type RawInspect, toDetails } from '../../../source/engine/details.ts';
 import { toEvent } from '../../../source/engine/events.ts';
@@ -47,6 +48,15 @@ test('4.3 is rootless without saying so among its security options', async () =>
   onTestFinished(engine.close);
   expect(engine.rootless).toBe(true);
 });
+
+test.each(['localhost', 'docker.io'])(
+  'an image under %s is the one that was asked for, and is not built again',
+  async (prefix) => {
+    const name = 'paws-top/etcd:latest';
+    const stdout = JSON.stringify([{ RepoTags: [`${prefix}/${name}`] }]);
+    expect([...(await labelsOf(async () => ({ exitCode: 0, stdout, stderr: '' }), [name])).keys()]).toEqual([name]);
+  },
+);
 
 test('health stands at the top of an event', () => {
   expect(read(events['4.3'].health_status)?.action).toBe('health_status: starting');
