@@ -121,6 +121,24 @@ test('of logs and layers the first frame loads only what opens them', () => {
   ]);
 });
 
+test('the first frame loads 227 files at most', () => {
+  const first = [
+    'cli.ts',
+    'commands/hosts.ts',
+    'commands/open-monitor.ts',
+    'commands/screen-means.ts',
+    'ui/run.tsx',
+    'ui/App.tsx',
+    'drills/drills.ts',
+    'actions/actions.ts',
+    'actions/consoles.ts',
+    'actions/connections.ts',
+    'doctor/doctor.ts',
+    'sessions/sessions.ts',
+  ];
+  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(227);
+});
+
 test('each client library is imported by the one module that wraps it', () => {
   const wrapped = ['dockerode', 'pg', 'ioredis', 'etcd3', 'execa', 'meow'];
   for (const library of wrapped) {

@@ -10,7 +10,7 @@ import type { At, SessionRow, Sessions, SessionsSeen, SessionView } from '../sys
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { Ground } from './naming.ts';
-import { merged, openSource, type Source, unnamed } from './views.ts';
+import type { Source } from './views.ts';
 
 const everyMs = 1_000;
 /** Where somebody may have moved or come, the containers are looked at again, at most so often. */
@@ -31,6 +31,7 @@ export function createSessions({ survey, report }: Means): Sessions {
   let surveyed: Ground | null = null;
 
   async function watch(view: SessionView, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+    const { merged, unnamed } = await import('./views.ts');
     const opened: Opened = new Map();
     const close = (): void => {
       for (const { source } of opened.values()) source.close();
@@ -108,6 +109,7 @@ export function createSessions({ survey, report }: Means): Sessions {
 }
 
 async function follow(opened: Opened, view: SessionView, access: readonly Access[]): Promise<void> {
+  const { openSource } = await import('./views.ts');
   const ways = new Map(access.map((way) => [JSON.stringify(way), way]));
   for (const [key, { source }] of opened) {
     if (ways.has(key)) continue;
