@@ -40,7 +40,7 @@ test('a member that hangs and one with too many clients are told of; the others 
   const sessions = createSessions({ survey: async () => ({ access, containers: [], engine }), report: () => null });
   onTestFinished(sessions.watch());
   const { rows, unread } = await until(sessions, () => true);
-  expect(rows).toMatchObject([{ member: 'well', id: '7', client: '127.0.0.1', query: 'get', leads: false }]);
+  expect(rows).toMatchObject([{ member: 'well', id: '7', client: 'well', query: 'get', leads: false }]);
   expect(unread).toEqual([
     expect.stringMatching(/^hung .*(did not answer|no answer)/),
     expect.stringMatching(/^crowded .* has 5000 clients: more than 1000 are not listed$/),
