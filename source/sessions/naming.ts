@@ -9,7 +9,6 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
 export type Ground = Ways & { readonly engine: Pick<Engine, 'peers'> };
-export type Naming = ReturnType<typeof createNaming>;
 
 /** Who the clients of one member are: a container, else a program of this machine, else an address. */
 export function createNaming(way: Access) {

@@ -110,7 +110,7 @@ const spotIn =
   };
 
 /** Columns that the pane can be sorted by, each once. */
-export function sortableOf(content: PaneContent | null | undefined): Section['sortable'] {
+function sortableOf(content: PaneContent | null | undefined): Section['sortable'] {
   const all = content?.sections.flatMap((section) => section.sortable) ?? [];
   return all.filter((each, index) => all.findIndex(({ column }) => column === each.column) === index);
 }
