@@ -10,7 +10,7 @@ const client = (name: string, sql: string) => `
     environment: { PGHOST: db, PGUSER: postgres, PGPASSWORD: hidden1, PGAPPNAME: ${name} }
     command: [bash, -c, "${sql}"]`;
 const waitsFor = (application: string): string =>
-  `until psql -Atc \\"select 1 from pg_stat_activity where application_name = '${application}' and state <> 'idle'\\" | grep -q 1; do sleep 0.1; done`;
+  `until psql -Atc \\"select 1 from pg_stat_activity where application_name = '${application}' and (state = 'idle in transaction' and query like 'select%' or wait_event_type = 'Lock')\\" | grep -q 1; do sleep 0.1; done`;
 
 const stack = lastingStack(project, {
   'compose.yaml': `
