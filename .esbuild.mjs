@@ -17,8 +17,8 @@ process.chdir(import.meta.dirname);
 const standIns = {
   // Ink's developer tools, only with DEV=true.
   'react-devtools-core': 'export default {};',
-  // Native. docker-modem loads it at once, and uses it only for ssh:// engines.
-  ssh2: `exports.Client = class { constructor() { throw new Error('an engine behind ssh:// is not supported: forward its socket with ssh -L and use that as DOCKER_HOST'); } };`,
+  // Native. docker-modem loads it at once, for ssh:// engines, which the ssh command reaches here.
+  ssh2: `exports.Client = class { constructor() { throw new Error('ssh2 is not bundled'); } };`,
 };
 
 /** dockerode's BuildKit session brings gRPC along (100 ms, 20 MB), and images are built by Compose. */
@@ -42,6 +42,10 @@ const bundling = {
     // meow brings npm's rules for package.json along (20 ms), and gets a name from us.
     onLoad({ filter: /meow\/build\/dependencies\.js$/ }, ({ path }) => ({
       contents: replaced(path, 'var normalizeExports = requireNormalize();', 'var normalizeExports = () => {};'),
+    }));
+    // docker-modem formats every request at full depth for a debug line, whether that is printed or not.
+    onLoad({ filter: /docker-modem\/lib\/modem\.js$/ }, ({ path }) => ({
+      contents: replaced(path, "debug('Sending: %s',", "debug.enabled && debug('Sending: %s',"),
     }));
     onLoad({ filter: /etcd3\/lib\/connection-pool\.js$/ }, ({ path }) => ({
       contents: withoutProtoFiles(path),
