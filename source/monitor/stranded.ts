@@ -41,6 +41,8 @@ const isAbout = ({ system, from }: Moved, one: Stranded): boolean => one.system 
 export function createStranded(look: Look, tell: (told: Told) => void) {
   /** By cluster, with the ways of the last time that it took writes. */
   const leaders = new Map<string, { readonly name: string; readonly ways: readonly Access[] }>();
+  /** Who takes writes at this moment: while nobody does, a client is right to try the others. */
+  const leading = new Set<string>();
   let moved: readonly Move[] = [];
   let held: readonly Stranded[] = [];
   let seenSince: ReadonlyMap<string, number> = new Map();
@@ -90,7 +92,8 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
   }
 
   async function sample(by: Holding, ground: Ground): Promise<void> {
-    const found = await by.stranded(moved, ground);
+    const all = await by.stranded(moved, ground);
+    const found = all.filter((one) => heldAs(one) || leading.has(`${one.system} ${one.leader}`));
     const now = performance.now();
     seenSince = new Map(found.map(strandedKey).map((key) => [key, seenSince.get(key) ?? now]));
     const isSure = (one: Stranded): boolean =>
@@ -123,12 +126,14 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
     /** Notices who takes the writes of each cluster now. */
     follow(report: Report, snapshot: Snapshot): void {
       const ways = look().discovered?.access ?? [];
+      leading.clear();
       for (const system of systemNames) {
         const { leader, hasMoved }: System = systems[system];
         if (hasMoved === undefined) continue;
         for (const { name, report: part } of clustersIn(report, system)) {
           const to = leader?.(part) ?? null;
           if (to === null || ('writable' in part && part.writable === false)) continue;
+          if (part.verdict !== 'down') leading.add(`${system} ${to}`);
           const before = leaders.get(`${system} ${name}`);
           leaders.set(`${system} ${name}`, { name: to, ways });
           if (before?.name === to) continue;

@@ -124,7 +124,9 @@ test('after each change of leader those who stay behind are named within 3 s, an
     const injectedAt = Date.parse(report.injectedAt ?? '');
     const writableAt = injectedAt + Number(report.systems[0]?.phases.writableMs);
     const named = await told(' still has ', injectedAt);
-    expect(new Set(named.map(({ subject }) => subject))).toEqual(new Set(behind.map(({ name }) => name)));
+    expect(new Set(named.map(({ subject }) => subject)), await watcher.said()).toEqual(
+      new Set(behind.map(({ name }) => name)),
+    );
     // One with a fixed member has no connection until that is back.
     const took = await Promise.all(
       behind.map(
