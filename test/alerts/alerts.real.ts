@@ -21,10 +21,11 @@ test('of two that watch one notifies; when it is killed the screen goes on, and 
   const undo = await broken('kill', replica);
   await eventually(() => (told().length > 0 && metrics.said().includes('webhook: sent')) || null, 30_000);
   expect(await metrics.value(`member_up{system="redis",member="${replica}"}`)).toBe(0);
-  await eventually(() => screen.sent().includes('\x1b]777;notify;') || null, 10_000);
   await metrics.end('SIGKILL');
   await undo();
   await eventually(() => told().find(({ event }) => event === 'closed') ?? null, 60_000);
+  // Of the recovery at least: the kill may fall into the screen's first seconds, in which it rings for nothing.
+  await eventually(() => screen.sent().includes('\x1b]777;notify;') || null, 10_000);
 
   expect(told().filter(({ event }) => event !== 'updated')).toMatchObject([{ event: 'opened' }, { event: 'closed' }]);
   expect(metrics.said() + screen.sent()).not.toContain('s3cret');
