@@ -26,7 +26,8 @@ export function clientFor({ address, certificates }: Candidate, line: Line | nul
   const [ca, cert, key] = ['ca', 'cert', 'key'].map(
     (name) => readText(join(certificates ?? '', `${name}.pem`)) ?? undefined,
   );
-  return client({ ...target, ca, cert, key, protocol: 'https' }, new TlsAgent(kept));
+  // A TLS forwarder that asks for our certificate, as socat, may refuse a resumed session.
+  return client({ ...target, ca, cert, key, protocol: 'https' }, new TlsAgent({ ...kept, maxCachedSessions: 0 }));
 }
 
 /** What tells the docker and podman commands of the same engine. They know no `https://`, and would log in anew for `ssh://`. */

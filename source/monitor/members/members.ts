@@ -1,7 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { judge, neverRead, nextChange, type Reading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type System } from '../../base/topology.ts';
 import type { Access } from '../../engine/types.ts';
 import { questionsOf } from '../../systems/by-system.ts';
+import type { Probe } from '../../systems/kit/probe.ts';
 import type { Members } from '../../systems/systems.ts';
 import type { openProbe, Question } from '../probes.ts';
 import type { CutOff } from './cut-off.ts';
@@ -23,7 +25,10 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
     const questions = questionsOf(access.member.system);
     const poller = (question: Question) =>
       createPoller<unknown>(
-        () => ask(question, access, deadlineMs),
+        () =>
+          access.endpoint?.via === 'ssh'
+            ? ask(question, access, deadlineMs).then(failingLate)
+            : ask(question, access, deadlineMs),
         now,
         before?.pollers.get(question)?.attempts,
         () => cutOff(access),
@@ -81,11 +86,9 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
       return own.map((member) => {
         const entry = entries.get(idOf(member));
         const present = member.container === '' || isUp(containers.get(member.container));
-        const cut = entry && cutOff(entry.access);
         const readings = questionsOf(system).map(({ question, key }): [string, Reading<unknown>] => {
           const poller = entry?.pollers.get(question);
-          const attempts = poller && cut ? { ...poller.attempts, problem: cut } : poller?.attempts;
-          const reading = attempts === undefined ? neverRead : judge(attempts, at, intervalMs, present);
+          const reading = poller === undefined ? neverRead : judge(poller.attempts, at, intervalMs, present);
           return [key, reading];
         });
         return {
@@ -126,6 +129,14 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
     },
   };
 }
+
+const lineFirstMs = 100;
+
+/** When ssh ends, all its connections do at once: the loss of the engine is to be known before that of its members. */
+const failingLate = (probe: Probe<unknown>): Probe<unknown> => ({
+  ask: () => probe.ask().catch((error: unknown) => sleep(lineFirstMs).then(() => Promise.reject(error))),
+  close: () => probe.close(),
+});
 
 /** A paused container is up: it holds its place and its connections, it only does not answer. */
 export function isUp(container: Container | undefined): boolean {

@@ -45,6 +45,9 @@ export function createPoller<T>(
 
   return {
     get attempts() {
+      // Kept: a line may be back before the next poll, and what its end did to a connection is not the member's doing.
+      const problem = cutOff();
+      if (problem !== null) attempts = { ...attempts, problem };
       return attempts;
     },
     get asking() {
@@ -54,9 +57,7 @@ export function createPoller<T>(
       if (asking || closed) return false;
       asking = true;
       // The port of a tunnel that is gone may be anybody's by now.
-      const problem = cutOff();
-      if (problem === null) await ask();
-      else attempts = { ...attempts, problem };
+      if (cutOff() === null) await ask();
       asking = false;
       return true;
     },
