@@ -43,7 +43,7 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('say Another one leads, and writes go through');
   await waitFor(/ (PASSED|FAILED|INCONCLUSIVE) · /, 90_000);
   if (!/ PASSED · /.test(screen())) throw new Error(`the drill did not pass:\n${screen()}`);
-  await waitFor(/App +✔ http\S+ answered again after/);
+  await waitFor(/App +● http\S+ answered again after/);
   cue('speed 1');
   cue('say The report: how long database and application were out, and what was lost');
   cue('hold 5000');
