@@ -23,7 +23,9 @@ const root = import.meta.dirname;
 const { env } = process;
 if (process.argv[2] === 'start') {
   // It runs with the Node that is there, where that is new enough; the one that comes as a package is unpacked by its script.
-  if (Number(process.versions.node.split('.')[0]) >= 22) installForBuild();
+  // After a pull it is that one which runs this, and it goes with the old node_modules.
+  const stays = !process.execPath.startsWith(join(root, 'node_modules'));
+  if (stays && Number(process.versions.node.split('.')[0]) >= 22) installForBuild();
   else installForBuild(['node'], []);
   writeFileSync(join(root, 'node_modules', '.for-start'), '');
 } else if (env.npm_package_resolved !== undefined) {
