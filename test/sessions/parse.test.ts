@@ -19,6 +19,11 @@ test.each([
   ["Filter: ((password)::text = 'hush'::text)", "Filter: ((password)::text = '…'::text)"],
   ["select dblink('password=''hu sh'' host=a')", "select dblink('password=… host=a')"],
   [`select '{"password": "hu sh"}'`, `select '{"password": …}'`],
+  [
+    `INSERT INTO "users" (id, "password") VALUES (7, 'hu''sh'), ($1, $$hush$$), (9, 'cut o`,
+    `INSERT INTO "users" (id, "password") VALUES (7, '…'), ($1, '…'), (9, '…'`,
+  ],
+  ["insert into tokens (name) values ('ci')", "insert into tokens (name) values ('ci')"],
   ['update users set password = $1', 'update users set password = $1'],
   ["select password from accounts where id = '7'", "select password from accounts where id = '7'"],
 ])('a password in a statement is not shown: %s', (sql, shown) => {
@@ -51,12 +56,19 @@ test('clients of Redis, without those that belong to it', () => {
   ]);
 });
 
-test.each(['password', "password '\\", '://a:', 'password $a$', 'token ', ' '])(
-  'a million characters of %j are masked to their end',
-  (piece) => {
-    expect(withoutPasswords(`${piece.repeat(1e6 / piece.length)} redis://:hush@db`)).not.toContain('hush');
-  },
-);
+test.each([
+  'password',
+  "password '\\",
+  '://a:',
+  'password $a$',
+  'token ',
+  ' ',
+  'insert into ',
+  'insert into a (',
+  'insert into a (token) $a$',
+])('a million characters of %j are masked to their end', (piece) => {
+  expect(withoutPasswords(`${piece.repeat(1e6 / piece.length)} redis://:hush@db`)).not.toContain('hush');
+});
 
 test('the slow log has no passwords', () => {
   const commands = ['auth app hush', 'config set requirepass hush', 'acl setuser app >hush', 'keys *'];
