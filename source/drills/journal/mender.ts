@@ -16,8 +16,11 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
         return settle(undo as never, await survey(project));
       },
       cleanLedger: async ({ system, run, name }) => {
+        const access = await survey(project);
+        // Nothing is broken by it, and else every later command would tell of it.
+        if (access.length === 0) return `${name} given up, since the stack is gone`;
         const { cleanLedger } = await import('../ledgers.ts');
-        await cleanLedger(system, run, await survey(project));
+        await cleanLedger(system, run, access);
         return `${name} removed`;
       },
     });
