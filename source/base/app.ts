@@ -66,7 +66,13 @@ function isDecodable(text: string): boolean {
 
 function namedTexts(value: unknown, fail: (what: string) => never): Readonly<Record<string, string>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return fail('headers of an app have names');
-  const headers = Object.entries(value).map(([name, one]) => [name, String(one)] as const);
+  const headers = Object.entries(value).map(
+    ([name, one]) =>
+      [
+        name,
+        typeof one === 'object' ? fail(`the header ${JSON.stringify(name)} of an app has no text`) : String(one),
+      ] as const,
+  );
   return headers.every(([name, text]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~\x80-\xff]*$/.test(text))
     ? Object.fromEntries(headers)
     : fail('a header of an app is a name and one line of Latin letters, such as Accept: text/html');

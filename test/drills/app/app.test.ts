@@ -127,6 +127,7 @@ test.each([
   [{ urll: 'http://shop' }, 'an app has no key "urll"; allowed are url, method, headers, body, status, text, command'],
   [{ status: 200 }, 'an app needs a url or a command'],
   [{ url: 'http://shop', method: 'GET /' }, 'the method of an app is a word'],
+  [{ url: 'http://shop', headers: { a: null } }, 'the header "a" of an app has no text'],
   [{ url: 'http://shop', headers: { a: 'b\nc' } }, 'a header of an app is a name and one line'],
   ['http://me:100%@shop', 'is written %25'],
   [7, 'an app is a URL, or has the keys url or command'],
