@@ -102,7 +102,7 @@ const moods: Readonly<Record<DrillVerdict, Told['level']>> = {
 };
 
 /** `drill patroni-leader-kill passed: writable after 20.9 s, redundant after 31.2 s, 0 lost`. */
-export function outcomeOf({ drill, verdict, why, systems, endedAt }: DrillReport): Told {
+export function outcomeOf({ drill, verdict, why, systems, apps = [], endedAt }: DrillReport): Told {
   const several = systems.length > 1;
   const figures = systems.map(({ system, phases, writes }) => {
     const told = [
@@ -112,8 +112,11 @@ export function outcomeOf({ drill, verdict, why, systems, endedAt }: DrillReport
     ];
     return `${several ? `${system} ` : ''}${told.join(', ')}`;
   });
+  const answers = apps.map(
+    ({ app, backMs }) => `${plain(app)} ${backMs ? `answered again after ${seconds(backMs)}` : 'went on answering'}`,
+  );
   const outcome = { passed: 'passed', failed: 'failed', inconclusive: 'is inconclusive', 'not-run': 'was not run' };
-  const text = verdict === 'passed' && figures.length > 0 ? figures.join(' · ') : plain(why);
+  const text = verdict === 'passed' && figures.length > 0 ? [...figures, ...answers].join(' · ') : plain(why);
   return {
     at: Date.parse(endedAt),
     source: 'paws-top',

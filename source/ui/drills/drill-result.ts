@@ -9,7 +9,10 @@ import { verdictMarks } from '../frame/doing.ts';
 
 /** The verdict and why, and whether everything is as it was. */
 export function verdictLines(report: DrillReport, columns: number): readonly Spans[] {
-  const { verdict, why, healed, fault, target } = report;
+  const { verdict, healed, fault, target, apps = [] } = report;
+  // An application that is back has a row of its own.
+  const back = apps.filter(({ backMs }) => backMs !== null);
+  const why = back.reduce((text, app) => text.replace(` ${appWords(app)}`, ''), report.why);
   const word = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
   return [
     [verdictMarks[verdict], span(` ${word}`, 'strong'), span(` · ${clean(`${fault} of ${target}`)}`)],

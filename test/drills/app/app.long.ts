@@ -3,11 +3,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { startDrill } from '../../helpers/drill.ts';
-import { containerOf, ensureStack } from '../../helpers/stack.ts';
+import { drilled, inside, startDrill } from '../../helpers/drill.ts';
+import { soFar, startRecording } from '../../helpers/recorded.ts';
+import { containerOf, ensureStack, eventually, okReport } from '../../helpers/stack.ts';
 import { within } from '../../helpers/within.ts';
 
 beforeAll(ensureStack);
+
+async function portOf(service: string): Promise<string | undefined> {
+  const { NetworkSettings } = await (await containerOf(service)).inspect();
+  return Object.values(NetworkSettings.Ports).flatMap((bindings) => bindings?.[0]?.HostPort ?? [])[0];
+}
 
 const well = '"status":"ok"';
 
@@ -20,9 +26,7 @@ const prober = `while sleep 0.05; do { [[ $(curl -s --noproxy '*' -m 1 "$0") == 
 test(
   'the outage of an application is what another prober sees, and how much of it was its own',
   async () => {
-    const { NetworkSettings } = await (await containerOf('backend')).inspect();
-    const port = Object.values(NetworkSettings.Ports).flatMap((bindings) => bindings?.[0]?.HostPort ?? [])[0];
-    const url = `http://127.0.0.1:${port}/health`;
+    const url = `http://127.0.0.1:${await portOf('backend')}/health`;
     const folder = mkdtempSync(join(tmpdir(), 'paws-top-app-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'survive.yaml');
@@ -63,4 +67,31 @@ test('an application that is not well before is no part of a drill', async () =>
     .finished;
   expect(code).toBe(2);
   expect(report?.why).toContain('http://127.0.0.1:1/ is not well before anything is broken: ECONNREFUSED');
+});
+
+test('an application is asked as the flags say, and a recording has what became of it', async () => {
+  const { file } = await startRecording();
+  const url = `http://127.0.0.1:${await portOf('backend')}/students`;
+  const { report } = await drilled(
+    'patroni-switchover',
+    ...['--app', url, '--app-method', 'POST', '--app-header', 'Content-Type: application/json'],
+    ...['--app-body', '{"name":"drilled"}', '--app-status', '201', '--app-text', 'drilled'],
+  );
+  expect(report.verdict, report.why).toBe('passed');
+  const outcome = () => soFar(file).events.find(({ text }) => text.includes('patroni-switchover passed')) ?? null;
+  expect((await eventually(outcome, 20_000)).text).toContain(`${url} answered again after`);
+  expect(await eventually(() => soFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({ apps: report.apps });
+});
+
+test('who goes on writing to the former master of Redis is named, and not the backend, which follows', async () => {
+  const master = (await okReport()).redis?.master ?? '';
+  const url = `redis://:${await inside(master, 'echo $REDIS_PASSWORD')}@127.0.0.1:${await portOf(master)}`;
+  const script = `const redis = new (require('ioredis'))(process.env.URL, { retryStrategy: () => 100 }).on('error', String);
+    setInterval(() => redis.set('stranded', 1, 'EX', 5).catch(String), 200)`;
+  const client = spawn(process.execPath, ['-e', script], { cwd: import.meta.dirname, env: { URL: url } });
+  onTestFinished(() => void client.kill());
+  const { report } = await drilled('redis-master-kill');
+  expect(report.stranded).toMatchObject([
+    { client: `node (pid ${client.pid})`, system: 'redis', member: master, connections: 1, writes: true },
+  ]);
 });
