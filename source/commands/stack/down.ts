@@ -79,7 +79,7 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
   const left = () => resources(tools.cli, own.name);
   const before = await left();
   if (count(before, options.volumes) === 0) {
-    if (options.volumes) await removeSecrets(env, own.name);
+    if (options.volumes) await removeSecrets(env, own.name, engine);
     const kept = before.volumes.length === 0 ? '' : `; ${before.volumes.length} volumes stay`;
     stderr.write(`nothing of "${own.name}" is there${kept}\n`);
     return 0;
@@ -89,13 +89,13 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
   const project = await composeProject({ ...options, project: own.name }, containers).catch(() => null);
   // Data that goes needs nobody to lead it.
   if (project !== null && !options.volumes) {
-    await keepSecrets(options, project, containers, before.volumes);
+    await keepSecrets({ env, engine }, project, containers, before.volumes);
     await homeFirst({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
   }
   progress.step('down');
   const done = project !== null && (await byCompose(options, project, tools.run, progress));
   if (!done || count(await left(), options.volumes) > 0) await byLabels(options, tools.cli, await left(), progress);
-  if (options.volumes) await removeSecrets(env, own.name);
+  if (options.volumes) await removeSecrets(env, own.name, engine);
   progress.done(summary(before, options.volumes));
   return 0;
 }
@@ -114,7 +114,7 @@ const observerLabel = 'paws-top.observe';
 
 /** The data stays, and with the containers goes what may be the last copy of its passwords: another user may have made them. */
 async function keepSecrets(
-  { env }: DownOptions,
+  { env, engine }: { readonly env: NodeJS.ProcessEnv; readonly engine: Engine },
   project: ComposeProject,
   containers: readonly ContainerDetails[],
   volumes: readonly string[],
@@ -124,6 +124,7 @@ async function keepSecrets(
     file: project.file,
     project: project.name,
     env,
+    engine,
     given: project.variables,
     containers,
     volumes: async () => volumes,

@@ -53,6 +53,7 @@ export async function check(
       file: project.file,
       project: project.name,
       env: given.env,
+      engine: setup.engine,
       given: project.variables,
       containers: containers.filter(({ container }) => container.project === project.name),
       volumes: async () => [...(await volumesOf(setup.cli, project.name)).values()],

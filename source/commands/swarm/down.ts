@@ -52,7 +52,7 @@ async function removeData({ env }: SwarmOptions, { project, manager, connected }
     removed += volumes.length;
   }
   // A Compose project of the same name has the same passwords.
-  if ((await volumesOf(manager.cli, project.name)).size === 0) await removeSecrets(env, project.name);
+  if ((await volumesOf(manager.cli, project.name)).size === 0) await removeSecrets(env, project.name, manager.engine);
   return removed;
 }
 

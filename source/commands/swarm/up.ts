@@ -60,6 +60,7 @@ async function secretsOf({ env }: UpOptions, { project, engine, manager }: Groun
     file,
     project: name,
     env,
+    engine: manager.engine,
     given,
     containers,
     volumes: () => manager.docker(...listing('volume', name)),

@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { StackError } from '../../base/errors.ts';
 import { chosen } from '../address.ts';
 import { stateDir, writePrivately } from '../state-dir.ts';
-import type { ContainerDetails } from '../types.ts';
+import { readText } from '../surroundings.ts';
+import type { ContainerDetails, Engine } from '../types.ts';
 import type { ComposeFile } from './compose-file.ts';
 import type { Variables } from './compose-variables.ts';
 
@@ -20,6 +22,21 @@ export function secretsFile(env: NodeJS.ProcessEnv, project: string): string {
   return join(stateDir(env, project), far ? `secrets.${far}.env` : 'secrets.env');
 }
 
+type Where = Pick<Engine, 'address' | 'local'> & { readonly machine: { readonly name: string } };
+
+/** The engine that a file is named for. Those behind TCP or a forwarded socket share it, and are listed beside it by name. */
+const own = '.';
+const userAt = ({ address, local, machine }: Where): string =>
+  local || address.startsWith('ssh://') ? own : machine.name;
+
+const usersOf = (path: string): Set<string> =>
+  new Set(existsSync(path) ? (readText(`${path}.engines`)?.match(/.+/g) ?? [own]) : []);
+
+async function keepUsers(path: string, users: ReadonlySet<string>): Promise<void> {
+  if ([...users].every((user) => user === own)) await rm(`${path}.engines`, { force: true });
+  else await writePrivately(`${path}.engines`, `${[...users].join('\n')}\n`);
+}
+
 /**
  * Makes sure that every variable which the compose file requires is in the secrets file: kept ones stay, else those in the
  * project's containers are taken, else random ones are made. Throws `precondition` when they are lost but data remains
@@ -29,6 +46,7 @@ export async function ensureSecrets(options: {
   readonly file: ComposeFile;
   readonly project: string;
   readonly env: NodeJS.ProcessEnv;
+  readonly engine: Where;
   /** What the user has set by hand, which Compose prefers. */
   readonly given: Variables;
   /** The project's containers. */
@@ -38,6 +56,7 @@ export async function ensureSecrets(options: {
 }): Promise<SecretsSource> {
   const path = secretsFile(options.env, options.project);
   const kept = await readSecrets(path);
+  await keepUsers(path, usersOf(path).add(userAt(options.engine)));
   const missing = options.file.requiredVariables.filter(
     (name) => options.given[name] === undefined && kept?.[name] === undefined,
   );
@@ -56,9 +75,13 @@ export async function ensureSecrets(options: {
   return kept === null ? 'made' : 'completed';
 }
 
-/** Forgets the secrets of a project whose data is gone too. */
-export async function removeSecrets(env: NodeJS.ProcessEnv, project: string): Promise<void> {
-  await rm(secretsFile(env, project), { force: true });
+/** Forgets the secrets of a project whose data is gone too, unless it has data on another engine. */
+export async function removeSecrets(env: NodeJS.ProcessEnv, project: string, engine: Where): Promise<void> {
+  const path = secretsFile(env, project);
+  const users = usersOf(path);
+  users.delete(userAt(engine));
+  await keepUsers(path, users);
+  if (users.size === 0) await rm(path, { force: true });
 }
 
 /** The secrets as containers still carry them: by the compose file's word on which variable becomes which key. */

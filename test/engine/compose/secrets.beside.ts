@@ -19,7 +19,8 @@ test('Compose reads odd passwords back as they are', async () => {
   const text = `services:\n${services.join('\n')}\n`;
   const file = parseComposeFile(text, {});
   if (file === null) throw new Error('the test’s own compose file is none');
-  await ensureSecrets({ file, project: 'odd', env, given: {}, containers, volumes: async () => [] });
+  const engine = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };
+  await ensureSecrets({ file, project: 'odd', env, engine, given: {}, containers, volumes: async () => [] });
 
   const composeFile = join(folder, 'compose.yaml');
   writeFileSync(composeFile, text);

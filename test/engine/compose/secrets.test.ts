@@ -31,12 +31,16 @@ const env = () => ({ XDG_STATE_HOME: home });
 const path = () => secretsFile(env(), 'paws');
 const kept = () => parseEnv(readFileSync(path(), 'utf8'));
 
+const here = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };
+const far = { address: 'tcp://far:2375', local: false, machine: { name: 'far' } };
+
 type Situation = { containers?: ContainerDetails[]; volumes?: string[]; given?: Record<string, string> };
-function ensure({ containers = [], volumes = [], given = {} }: Situation = {}) {
+function ensure({ containers = [], volumes = [], given = {} }: Situation = {}, engine = here) {
   return ensureSecrets({
     file: file as NonNullable<typeof file>,
     project: 'paws',
     env: env(),
+    engine,
     given,
     containers,
     volumes: async () => volumes,
@@ -93,9 +97,23 @@ test('what the user gives is not made', async () => {
 
 test('forgotten secrets are gone, and forgetting twice is fine', async () => {
   await ensure();
-  await removeSecrets(env(), 'paws');
-  await removeSecrets(env(), 'paws');
+  await removeSecrets(env(), 'paws', here);
+  await removeSecrets(env(), 'paws', here);
   expect(() => kept()).toThrow('ENOENT');
+});
+
+test.each([
+  [[here, far], here, far],
+  [[here, far], far, here],
+  [[here], far, here],
+  [[far], here, far],
+])('secrets stay until no engine has data that was made with them (%#)', async (users, first, last) => {
+  for (const engine of users) await ensure({}, engine);
+  const before = kept();
+  await removeSecrets(env(), 'paws', first);
+  expect(kept()).toEqual(before);
+  await removeSecrets(env(), 'paws', last);
+  expect(readdirSync(dirname(path()))).toEqual([]);
 });
 
 test.each(odd)('the password %j is read back as it is', async (password) => {
