@@ -34,7 +34,8 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
   const { command, words } = said;
-  const flags = await (await import('./commands/hosts.ts')).withHosts(said.flags, command, env);
+  const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
+  const flags = await (await import('./commands/hosts.ts')).withHosts(said.flags, command, env, loadScreen);
   const left = command === 'heal' ? [] : await leftBehind(flags, command !== null || !screenful);
   if (command === null) return screenful ? screen(flags, left) : report(flags, []);
   const runs: Readonly<Record<string, (flags: Flags, words: readonly string[]) => Promise<number>>> = {

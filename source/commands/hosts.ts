@@ -13,7 +13,12 @@ const withoutEngine: readonly (string | null)[] = ['replay', 'keys'];
  * The flags with the engines that are meant: those of `--host`, else those of the project's file in this folder. With a terminal
  * ssh logs in now, while it can still ask. @throws StackError `usage`: an address that is none would be tried for ever
  */
-export async function withHosts(flags: Flags, command: string | null, env: NodeJS.ProcessEnv): Promise<Flags> {
+export async function withHosts(
+  flags: Flags,
+  command: string | null,
+  env: NodeJS.ProcessEnv,
+  loadScreen: () => void = () => {},
+): Promise<Flags> {
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !withoutEngine.includes(command);
   const host =
@@ -28,9 +33,21 @@ export async function withHosts(flags: Flags, command: string | null, env: NodeJ
   if (isLive && far.length > 0 && process.stdin.isTTY) {
     const { lineTo } = await import('../engine/ssh/line.ts');
     // One after the other, or their questions would mix.
-    for (const { address } of far) await lineTo(address, env).open(true).catch(toldByConnecting);
+    for (const { address } of far) {
+      if (command === null && process.stdout.isTTY) beforeScreen(address, loadScreen);
+      await lineTo(address, env).open(true).catch(toldByConnecting);
+    }
   }
   return { ...flags, host };
+}
+
+/** A silent host takes 10 s, and the quickest login as long as it takes to load what the first data need. */
+function beforeScreen(address: string, loadScreen: () => void): void {
+  process.stderr.write(`paws-top: logging in to ${address}\n`);
+  loadScreen();
+  void import('./open-monitor.ts');
+  void import('../engine/connect.ts');
+  void import('../systems/find/survey.ts');
 }
 
 function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {

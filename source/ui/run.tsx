@@ -55,8 +55,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     stderr.write('paws-top: this terminal (TERM=dumb) cannot show the screen; try `paws-top status`\n');
     return 1;
   }
-  const { render } = await importInk();
-  const { App } = await import('./App.tsx');
+  const { render, App } = await loadScreen();
 
   const write = (text: string): void => {
     stdout.write(text);
@@ -136,4 +135,13 @@ async function importInk(): Promise<typeof import('ink')> {
   } finally {
     Object.defineProperty(globalThis, 'fetch', fetch);
   }
+}
+
+const importScreen = async () => ({ render: (await importInk()).render, App: (await import('./App.tsx')).App });
+let loading: ReturnType<typeof importScreen> | undefined;
+
+/** Once, however early somebody has time for it. */
+export function loadScreen(): ReturnType<typeof importScreen> {
+  loading ??= importScreen();
+  return loading;
 }

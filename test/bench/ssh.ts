@@ -1,5 +1,6 @@
 /** The screen on the engine's own machine, over ssh, and 200 ms away, all at the same time. `npm run bench:ssh -- --minutes 10` */
 import { Console } from 'node:console';
+import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import Docker from 'dockerode';
@@ -8,8 +9,10 @@ import { lineOf, startGenerator } from '../helpers/log-generator.ts';
 import type { Machine } from '../helpers/machine.ts';
 import { now } from '../helpers/pty.ts';
 import { cpuMeter, family } from './processes.ts';
+import { quantile } from './quantile.ts';
 
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '1' } } });
+const falseWords = /^.*(DEGRADED|DOWN|UNKNOWN|[▲✖]|no answer|stale|as of).*$/gm;
 const out = new Console(process.stdout);
 const site = await createSite('10.211.4', ['far']);
 const {
@@ -21,25 +24,51 @@ const up = await desk.cli(['up', 'full', ...near], { timeoutMs: 300_000 });
 if (up.code !== 0) throw new Error(up.stderr);
 far.wire.roundTripMs = 200;
 
-async function watch(way: string, machine: Machine, args: readonly string[]) {
-  const begun = now();
-  const terminal = terminalOn(machine, args);
+const folder = mkdtempSync('/tmp/paws-bench-');
+const logins = (): readonly string[] => globSync(`${folder}/*/control`);
+
+async function watch(machine: Machine, args: readonly string[]) {
+  const [begun, before] = [now(), logins()];
+  const terminal = terminalOn(machine, args, { env: { TMPDIR: folder } });
+  // ssh makes its control socket as soon as it is let in.
+  while (machine === desk && logins().every((one) => before.includes(one))) await sleep(10);
+  const connected = now();
   const firstData = await terminal.waitFor(/etcd1 +running/, 60_000);
   const well = await terminal.waitFor(/● OK/, 60_000);
-  const words = new Set<string>();
-  terminal.onDrawn(() => {
-    const [head = '', reason = ''] = terminal.screen().split('\n');
-    if (/DEGRADED|DOWN|UNKNOWN/.test(head)) words.add(reason.trim());
-  });
-  return { way, terminal, words, firstDataMs: Math.round(firstData - begun), okMs: Math.round(well - begun) };
+  return { terminal, login: connected - begun, data: firstData - connected, ok: well - connected };
 }
 
-const screens = [
-  await watch('local', far, []),
-  await watch('ssh', desk, near),
-  await watch('ssh, 200 ms', desk, ['--host', 'ssh://far']),
-];
-await sleep(20_000); // until configurations are no longer read again
+const ways = [
+  ['local', far, []],
+  ['ssh', desk, near],
+  ['ssh, 200 ms', desk, ['--host', 'ssh://far']],
+] as const;
+await sleep(20_000); // until the stack has come to rest
+for (const [way, machine, args] of ways) {
+  const starts: Awaited<ReturnType<typeof watch>>[] = [];
+  while (starts.length < 5) {
+    const start = await watch(machine, args);
+    starts.push(start);
+    start.terminal.press('q');
+    await machine.until(`! pgrep -f '^paws-top|dist/cli[.]js'`);
+  }
+  const [login, data, ok] = (['login', 'data', 'ok'] as const).map((phase) => {
+    const all = starts.map((start) => Math.round(start[phase]));
+    return `${quantile(all, 0.5)} ms (at most ${Math.max(...all)})`;
+  });
+  out.log(`${way}: logged in after ${login}; from then first data after ${data}, OK after ${ok}`);
+}
+
+const screens = [];
+for (const [way, machine, args] of ways) {
+  const { terminal } = await watch(machine, args);
+  const words = new Set<string>();
+  terminal.onDrawn(() => {
+    for (const line of terminal.screen().match(falseWords) ?? []) words.add(line);
+  });
+  screens.push({ way, terminal, words });
+}
+await sleep(10_000); // until the hour before is on the timeline
 const events = (screen: string): number => Number(/(\d+) events?/.exec(screen)?.[1]);
 const meters = screens.map((screen) => ({
   ...screen,
@@ -49,23 +78,21 @@ const meters = screens.map((screen) => ({
 const watchedMs = Number(values.minutes) * 60_000;
 await sleep(watchedMs);
 out.table(
-  meters.map(({ way, firstDataMs, okMs, cpu, words, before, terminal }) => ({
+  meters.map(({ way, cpu, words, before, terminal }) => ({
     way,
-    'start to first data, ms': firstDataMs,
-    'to OK, ms': okMs,
     'CPU with ssh, %': Number(((100 * cpu()) / watchedMs).toFixed(2)),
-    'verdicts but OK': words.size,
+    'lines that warn': words.size,
     'new events': events(terminal.screen()) - before,
   })),
 );
-for (const { way, words, terminal } of screens) {
-  if (words.size > 0) out.log(way, words, terminal.screen());
+for (const { way, words, before, terminal } of meters) {
+  if (words.size > 0 || events(terminal.screen()) !== before) out.log(way, words, terminal.screen());
   terminal.press('q');
 }
 
 const docker = new Docker({ socketPath: `/proc/${far.pid}/root/run/docker.sock` });
 const flood = await startGenerator({ docker, rate: 10_000, seconds: 40 });
-const { terminal } = await watch('logs', desk, near);
+const { terminal } = await watch(desk, near);
 for (const key of ['/', 'flood', 'Enter', 'l']) terminal.press(key);
 await terminal.waitFor(lineOf, 60_000);
 const ages: number[] = [];
@@ -79,4 +106,5 @@ out.log(
   `10,000 lines/s over ssh: newest line ${ages[ages.length >> 1]} ms old (p99 ${ages[Math.floor(ages.length * 0.99)]})`,
 );
 await site.end();
+rmSync(folder, { recursive: true });
 process.exit();

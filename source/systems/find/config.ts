@@ -69,7 +69,9 @@ async function load(engine: Engine, details: ContainerDetails, finding: Finding)
     : await ownEnvironment(engine, details, finding).catch(unlessRefused);
   const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, finding, read);
   const { container, pid } = details;
-  const isAsked = pid !== null && finding.door(config)?.port === null;
+  // Elsewhere asking takes a command in the container; what the shipped stack publishes is no other program's port.
+  const isUsual = isShipped(details.labels) && details.ports.some((one) => one.port === finding.port && one.hostPort);
+  const isAsked = pid !== null && !isUsual && finding.door(config)?.port === null;
   const listening = isAsked
     ? { listening: (await engine.listening({ id: container.id, pid }).catch(unlessRefused)) ?? [] }
     : {};

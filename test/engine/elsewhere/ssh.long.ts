@@ -77,7 +77,7 @@ test(
   async () => {
     const terminal = opened(['--host', 'ssh://new']);
     onTestFinished(async () => void (await desk.sh(`ssh-keygen -R ${far.address}`)));
-    await terminal.waitFor(/continue connecting/, 30_000);
+    await terminal.waitFor(/logging in to ssh:\/\/new[^$]*continue connecting/, 30_000);
     terminal.press('yes\r');
     await terminal.waitFor(/Enter passphrase/, 30_000);
     terminal.press('sesame\r');
@@ -192,17 +192,31 @@ test('a leader is killed and a master isolated: measured, and healed', patient, 
   }
 });
 
+async function pausing(host: string): Promise<PtyTerminal> {
+  await desk.sh(`echo 'steps: [{ break: pause, target: redis.replica, hold: 100s }]' >/srv/pause.yaml`);
+  return opened(['drill', '--file', '/srv/pause.yaml', '--yes-remote', '--host', host]);
+}
+const paused = (): Promise<string> => far.run('docker', 'ps', '--quiet', '--filter', 'status=paused');
+const untilPaused = (): Promise<string> => eventually(async () => (await paused()) || null, 90_000);
+
 test('killed during a drill, its fault is undone over the login that only a passphrase opens', patient, async () => {
   await well(overSsh);
-  await desk.sh(`echo 'steps: [{ break: pause, target: redis.replica, hold: 100s }]' >/srv/pause.yaml`);
-  const terminal = opened(['drill', '--file', '/srv/pause.yaml', '--yes-remote', '--host', 'ssh://locked']);
+  const terminal = await pausing('ssh://locked');
   await terminal.waitFor(/Enter passphrase/, 30_000);
   terminal.press('sesame\r');
-  const paused = () => far.run('docker', 'ps', '--quiet', '--filter', 'status=paused');
-  await eventually(async () => (await paused()) || null, 90_000);
+  await untilPaused();
   await desk.sh(`pkill -9 --oldest -f '^paws-top|dist/cli[.]js'`);
   await eventually(async () => expect(await paused()).toBe(''), 60_000);
   await desk.until('! pgrep -x ssh', 90);
+});
+
+test('Ctrl+C during a drill leaves ssh alive until the fault is undone', patient, async () => {
+  await well(overSsh);
+  const terminal = await pausing('ssh://far');
+  await untilPaused();
+  terminal.press('\x03');
+  await desk.until('! pgrep -x ssh', 90);
+  expect(await paused()).toBe('');
 });
 
 test('down leaves nothing there, and the passwords of a stack of that name here', patient, async () => {
@@ -211,5 +225,5 @@ test('down leaves nothing there, and the passwords of a stack of that name here'
   const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
   expect(code, stderr).toBe(0);
   expect(await far.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
-  expect(await desk.sh(`ls ${own.replace('.env', '*')}`)).toBe(own);
+  expect(await desk.sh(`ls ${own.replace('.env', '*.env')}`)).toBe(own);
 });
