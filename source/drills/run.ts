@@ -207,7 +207,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
       report,
       probes.map((probe) => appResult(probe, { injectedAt, writableAt })),
     );
-    return withStranded(told, after, { ...ground, ways: access, note: recorder.note }).then(withCures);
+    return withStranded(told, after, { ...ground, ways: access, signal, note: recorder.note }).then(withCures);
   } catch (error) {
     // Again, as far as it was not done: nothing may stay broken because it could not be measured.
     const undone = await healed(safety, recorder);

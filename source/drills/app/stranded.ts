@@ -10,12 +10,15 @@ import { systems } from '../../systems/systems.ts';
 
 /** Who just tries one member after the other has found the right one by then. */
 const graceMs = 2_500;
+/** A drill ends the moment that the former leader is back; who knows no other member has yet to dial it again. */
+const redialMs = 1_000;
 
 type Means = {
   readonly engine: Engine;
   readonly survey: () => Promise<readonly Access[]>;
   /** Those of before the fault. */
   readonly ways: readonly Access[];
+  readonly signal: AbortSignal;
   readonly note: (source: string, text: string) => void;
 };
 
@@ -23,7 +26,7 @@ type Means = {
 export async function withStranded(
   report: DrillReport,
   after: Seen | null,
-  { engine, survey, ways, note }: Means,
+  { engine, survey, ways, signal, note }: Means,
 ): Promise<DrillReport> {
   const moved = report.systems.flatMap(({ system: measured, leaderBefore: from, leaderAfter: to }) => {
     const system = systemNames.find((name) => name === measured && (systems[name] as System).hasMoved !== undefined);
@@ -31,8 +34,10 @@ export async function withStranded(
   });
   if (after === null || moved.length === 0) return report;
   try {
+    const redialled = signal.aborted ? null : sleep(redialMs);
     const holding = createHolding();
     const ground = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
+    await redialled;
     const first = (await holding.stranded(moved, ground)).map(strandedKey);
     if (first.length === 0) return report;
     await sleep(graceMs);
