@@ -15,11 +15,13 @@ const calmMs = 2_000;
 const budgetMs = 120_000;
 const refill = 0.1;
 const leastMs = 5_000;
+/** Writes are about to go on after an election, which is worth a look beyond the budget: so long, and at most so often. */
+const election = { forMs: 1_500, everyMs: 7_500 };
 
 /** How often to ask: more often for a while when something has just gone wrong, so that its end is timed well. */
 export type Attention = {
   /** Something has happened that may change the stack. */
-  wake(at: number): void;
+  wake(at: number, elected?: boolean): void;
   /** What is seen now. Wakes where a verdict has changed. */
   look(report: Report, at: number): void;
   /** ms until the next round. */
@@ -33,8 +35,9 @@ export function createAttention(): Attention {
   let countedAt: number | null = null;
   let verdicts: string | null = null;
   let wellSince: number | null = null;
+  let electedAt = Number.NEGATIVE_INFINITY;
 
-  const isAwake = (at: number): boolean => at < until && budget > 0;
+  const isAwake = (at: number): boolean => (at < until && budget > 0) || at - electedAt < election.forMs;
 
   function count(at: number): void {
     const passed = at - (countedAt ?? at);
@@ -44,8 +47,9 @@ export function createAttention(): Attention {
     if (budget < everyMs) until = at; // until something else happens
   }
 
-  function wake(at: number): void {
+  function wake(at: number, elected = false): void {
     count(at);
+    if (elected && at - electedAt >= election.everyMs) electedAt = at;
     wellSince = null;
     if (budget >= leastMs) until = at + attentiveMs;
   }

@@ -49,7 +49,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     (told) => {
       if (watch === null) return;
       log.add(told.map(asked), now());
-      if (told.some(isAlarming)) wake();
+      if (told.some(isAlarming)) wake(told.some(({ mark }) => mark === 'elected'));
       publish([]);
     },
     now,
@@ -231,8 +231,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   /** From now on it matters when something happens. */
-  function wake(): void {
-    rhythm.wake();
+  function wake(elected = false): void {
+    rhythm.wake(elected);
     pushes.attend();
   }
 

@@ -44,8 +44,8 @@ export function createRhythm(intervalMs: number, round: (quick: boolean) => void
       tick();
     },
     /** From now on it matters when something happens. */
-    wake(): void {
-      attention.wake(performance.now());
+    wake(elected = false): void {
+      attention.wake(performance.now(), elected);
       hurry();
     },
     /** What is seen now: where a verdict has changed, it matters too. */

@@ -59,6 +59,20 @@ describe('attention', () => {
   });
 });
 
+test('with the budget spent an election is still looked at closely, but not each of many', () => {
+  const attention = createAttention();
+  const isClose = (at: number): boolean => attention.next(at, usual) < usual;
+  let at = 0;
+  do {
+    at += 1_000;
+    attention.wake(at);
+  } while (isClose(at));
+  attention.wake(at, true);
+  expect(isClose(at + 1_000)).toBe(true);
+  attention.wake(at + 2_000, true);
+  expect(isClose(at + 2_100)).toBe(false);
+});
+
 test('two reports that differ in figures have one shape; one who is down, another', () => {
   const later = report({ ...h.healthySnapshot(), at: h.now + 400 });
   expect(shapeOf(later)).toBe(shapeOf(well));
