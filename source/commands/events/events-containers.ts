@@ -1,4 +1,5 @@
 import type { Told } from '../../base/events.ts';
+import { withoutHost } from '../../base/topology.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
 import { containerMoment, ended } from '../../stack/container-differences.ts';
 import { labelOf } from '../../stack/container-rules.ts';
@@ -108,7 +109,7 @@ function labelFor(
 function wordsOf(event: EngineEvent, label: string, known: Known): Words | null {
   if (event.action === 'destroy') return ['info', 'removed'];
   const { project = null, network } = known ?? {};
-  const made = { id: event.containerId, name: event.name, service: label, project };
+  const made = { id: event.containerId, name: withoutHost(event.name), service: label, project };
   const moment = containerMoment({ ...ran, ...made, ...(network === undefined ? {} : { network }) }, event);
   return moment === null ? null : [moment.level, moment.text.slice(label.length + 1)];
 }

@@ -35,6 +35,11 @@ test('members on three hosts are one cluster of each kind, and any host may be l
   expect(hosts).toEqual(['a', 'b', 'c'].map((name) => ({ name, state: 'connected', containers: 4, mayLose: true })));
 });
 
+test('what happened before is told of each member, with its host once', async () => {
+  const { stdout } = await run('events');
+  for (const host of ['a', 'b', 'c']) expect(stdout).toContain(` etcd@${host} started`);
+});
+
 test('logs come from each host, or from one; Compose takes one host', async () => {
   const sources = async (service: string) =>
     (await run('logs', service, '--tail', '1', '--no-follow')).stdout.match(/^\S+/gm)?.sort();
