@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
-import { setFlagsFromString } from 'node:v8';
 import { StackError, toProblem } from './base/errors.ts';
 import { isUtf8 } from './base/locale.ts';
+import { holdYoungGeneration } from './base/young-generation.ts';
 import type { CommandMeans } from './commands/command-means.ts';
 import { defaultFlags, type Flags, refuseReadOnly } from './commands/flags.ts';
 import { interruption } from './commands/interruption.ts';
@@ -74,9 +74,7 @@ async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<numb
   ]);
   const given = await screenMeans({ flags, env, program, version: version(), monitor, left, openWatch: drillWatch });
   const onFirstFrame = (): void => {
-    // Left alone, V8 lets the young generation grow to 32 MB and more in a process that runs all day. What starting took
-    // (two halves of 4 MB) is enough: 40 MB less after five minutes for 0.2 % of a core more.
-    setFlagsFromString('--semi-space-growth-factor=1');
+    holdYoungGeneration();
     monitor.start();
   };
   const code = await runScreen({ monitor, ...given, readOnly: flags.readOnly, color: flags.color, onFirstFrame });

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
 import { StackError } from '../../base/errors.ts';
+import { holdYoungGeneration } from '../../base/young-generation.ts';
 import { after } from '../after.ts';
 import type { CommandMeans } from '../command-means.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
@@ -35,7 +35,7 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     stopWaiting = after(mostHealingMs, leaveToDeadMan);
   };
   signal.addEventListener('abort', leave, { once: true });
-  setFlagsFromString('--semi-space-growth-factor=1'); // as for the screen: many drills take no more memory than one
+  holdYoungGeneration(); // as for the screen: many drills take no more memory than one
   const watch = await openWatch();
   let ground: Awaited<ReturnType<typeof openGround>> | null = null;
   let outcome: Outcome;

@@ -1,6 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
 import { StackError } from '../../base/errors.ts';
 import { plain } from '../../base/format.ts';
+import { holdYoungGeneration } from '../../base/young-generation.ts';
 import { createCounters } from '../../metrics/counters.ts';
 import { gaugesOf } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
@@ -47,7 +47,7 @@ export async function metrics({ flags, env, stderr, ended }: CommandMeans): Prom
       monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', text: `found ${level}` });
   });
   const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.drilled);
-  setFlagsFromString('--semi-space-growth-factor=1'); // as for the screen: it runs all day
+  holdYoungGeneration(); // as for the screen: it runs all day
   monitor.sampleOnly(new Set());
   monitor.start();
   try {

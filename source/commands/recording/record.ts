@@ -1,6 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
 import { StackError } from '../../base/errors.ts';
 import { bytes, clip } from '../../base/format.ts';
+import { holdYoungGeneration } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandMeans } from '../command-means.ts';
 import { checkNewRecording } from '../recording-path.ts';
@@ -44,7 +44,7 @@ export async function record({
   });
   interrupted.addEventListener('abort', () => over.resolve(), { once: true });
   if (interrupted.aborted) over.resolve();
-  setFlagsFromString('--semi-space-growth-factor=1'); // as for the screen: it runs all day
+  holdYoungGeneration(); // as for the screen: it runs all day
   monitor.start();
 
   const place = stderr.isTTY === true && env.TERM !== 'dumb';
