@@ -334,13 +334,14 @@ test('secrets go with the volumes, and stay without', async () => {
   const secrets = join(folder, 'state/paws-top/theirs/secrets.env');
   mkdirSync(join(secrets, '..'), { recursive: true });
   writeFileSync(secrets, 'A=b');
-  const remaining = async (volumes: boolean, its = world([])) => {
-    await downWith(its, { volumes });
+  const remaining = async (volumes: boolean, its = world([]), local = true) => {
+    await downWith(its, { volumes, connect: async () => ({ ...(await its.engine.connect()), local }) });
     return (await import('node:fs')).existsSync(secrets);
   };
   expect(await remaining(false)).toBe(true);
   expect(await remaining(true, world([], [], { 'docker volume ls': 1 }))).toBe(true); // there may be some
   expect(stderr).toContain('volume ls --quiet failed: it went wrong');
+  expect(await remaining(true, world([]), false)).toBe(true); // another machine's volumes were not made with them
   expect(await remaining(true)).toBe(false);
 });
 
