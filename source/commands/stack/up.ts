@@ -162,10 +162,11 @@ async function start(
     );
   }
   await leadElsewhere({ ...given, compose, names });
-  const orphans = project.own ? ['--remove-orphans'] : [];
+  // Our images are built by now. Another's are left to Compose, which builds those that are missing.
+  const own = project.own ? ['--no-build', '--remove-orphans'] : [];
   // Those who are started for a while are of other profiles, of which the rest must not start.
   const named = summoned.length === 0 ? [] : names;
-  await startContainers(compose, ['up', '--detach', '--no-build', ...orphans, ...named], {
+  await startContainers(compose, ['up', '--detach', ...own, ...named], {
     project: project.name,
     deadlineMs: startDeadlineMs,
     signal,
@@ -174,5 +175,5 @@ async function start(
   progress.done(`${names.length} containers`);
 }
 
-/** Another's compose file may have images to be fetched first. */
+/** Another's compose file may have images to be fetched or built first. */
 const startDeadlineMs = 3_600_000;

@@ -98,7 +98,7 @@ const downWith = (its: World, change: Partial<DownOptions> = {}) => down({ ...ba
 test('what is missing is started and awaited', async () => {
   const its = world([], [member('db')]);
   expect(await upWith(its)).toBe(0);
-  expect(its.changed()).toEqual(['docker compose --profile small up --detach --no-build']);
+  expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('db: healthy\n');
   expect(stderr).toMatch(/theirs \(small\) is up: 1 containers\n$/);
 });
@@ -109,7 +109,7 @@ test('who is made anew is told, and that the others cannot lead meanwhile', asyn
   });
   expect(await upWith(its)).toBe(0);
   expect(stderr).toContain('db is made anew: the compose file or the image has changed\n');
-  expect(its.changed()).toEqual(['docker compose --profile small up --detach --no-build']);
+  expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
 });
 
 test('paused members are resumed before Compose is asked, and it is said', async () => {
@@ -202,7 +202,7 @@ test('where members leave that may lead, it is a change of profile', async () =>
 test('where leadership can’t move, nobody leaves, and why is said', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
   expect(await upWith(its)).toBe(1);
-  expect(its.changed()).toEqual(['docker compose --profile small up --detach --no-build']);
+  expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('nobody can be moved here');
 });
 
