@@ -1,8 +1,9 @@
 import { StackError } from '../base/errors.ts';
 import { list, plural } from '../base/format.ts';
 import type { ContainerRow } from '../stack/report.ts';
+import { observerLabel, observerOf } from '../systems/find/graphs.ts';
 import { leaveIt, leftAlone, previewOf, startWords } from '../systems/kit/preview.ts';
-import type { Action, Given, Preview, Running, Seen } from '../systems/kit/types.ts';
+import type { Action, ActionMeans, Given, Preview, Running, Seen } from '../systems/kit/types.ts';
 import { besideCore, coreOf } from './stack-core.ts';
 import { untilAllWell } from './stack-well.ts';
 
@@ -52,6 +53,15 @@ async function up(running: Running): Promise<string> {
   return `${plural(start.length + make.length, 'container')} started, everything is ok`;
 }
 
+/** What ends observe, which holds the stack's network. Its `metrics` then ends by itself. */
+async function endOfObserve({ engine, project }: ActionMeans): Promise<readonly (readonly string[])[]> {
+  const names = (await engine.list())
+    .filter(({ container, labels }) => container.project === observerOf(project) && observerLabel in labels)
+    .map(({ container }) => container.name)
+    .sort(); // the engine's order varies, and a preview that differs is asked for again
+  return names.length === 0 ? [] : ['stop', 'rm'].map((verb) => [verb, ...names]);
+}
+
 async function previewDown({ seen, means }: Given): Promise<Preview> {
   const { dataInside, tellingLoss } = await import('./data-inside.ts');
   const { project } = await means.compose();
@@ -59,14 +69,16 @@ async function previewDown({ seen, means }: Given): Promise<Preview> {
   const count = seen.report.containers.filter(({ state }) => state !== 'missing').length;
   const core = [...coreOf(project)];
   const partly = core.length < seen.report.containers.length;
+  const observe = await endOfObserve(means);
   const preview = previewOf({
     effects: [
       `All ${plural(count, 'container')} are stopped and removed: nothing answers until the next "up". Volumes${lost.length === 0 ? ', and so the data,' : ''} stay.`,
       ...(partly
         ? [`Leadership moves to ${list(core)} first, and the others stop: so any profile can start from there.`]
         : []),
+      ...(observe.length === 0 ? [] : ['Observe ends with it; what Prometheus has stored stays.']),
     ],
-    literal: [`docker compose ${downWords.join(' ')}`],
+    literal: [...observe, ['compose', ...downWords]].map((words) => `docker ${words.join(' ')}`),
     choices: [{ id: 'go', label: 'take it down' }],
   });
   return tellingLoss(preview, lost);
@@ -75,7 +87,10 @@ async function previewDown({ seen, means }: Given): Promise<Preview> {
 async function down(running: Running): Promise<string> {
   const { means, seen, say, signal, choice } = running;
   if (choice === leaveIt.id) return leftAlone;
-  const [{ byCompose }, { moveLeadership }] = await Promise.all([composing(), import('./profile/leave-leadership.ts')]);
+  const [{ byCli, byCompose }, { moveLeadership }] = await Promise.all([
+    composing(),
+    import('./profile/leave-leadership.ts'),
+  ]);
   const core = coreOf((await means.compose()).project);
   try {
     await moveLeadership({ means, staying: core, say, signal });
@@ -87,6 +102,7 @@ async function down(running: Running): Promise<string> {
   }
   signal.throwIfAborted();
   const count = (means.seen() ?? seen).report.containers.filter(({ state }) => state !== 'missing').length;
+  for (const words of await endOfObserve(means)) await byCli(means, words, { what: 'ending observe' });
   await byCompose(means, downWords, { what: 'taking the stack down' });
   const left = await means.containers();
   if (left.length > 0) {

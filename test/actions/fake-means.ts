@@ -44,7 +44,7 @@ export function fakeMeans(
     throw new StackError('precondition', 'there is no Compose here to ask');
   };
   const means: ActionMeans = {
-    engine: { address: 'fake:', control } as unknown as Engine,
+    engine: { address: 'fake:', control, list: async () => containers } as unknown as Engine,
     env: {},
     project: 'paws',
     access: async () => access,

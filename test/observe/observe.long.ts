@@ -13,13 +13,14 @@ import { queries, withoutData } from './prometheus.ts';
 process.env.PAWS_PROMETHEUS_PORT ??= '22290';
 let said = '';
 
-beforeAll(async () => {
+async function upObserved(): Promise<void> {
   // No registry listens there.
   const env = { PAWS_GRAFANA_IMAGE: `127.0.0.1:${process.env.PAWS_PROMETHEUS_PORT}/grafana` };
   const { code, stderr } = await runCli(['up', 'full', '--observe', '--install', ...ours], { env, timeoutMs: 590_000 });
   expect(code, stderr).toBe(0);
   said = stderr;
-});
+}
+beforeAll(upObserved);
 afterAll(() => runCli(['down', ...ours]));
 
 test('the stack stays what it is; memory is told, and that there is no Grafana', async () => {
@@ -69,4 +70,23 @@ test('down ends all of it, the process too', async () => {
   expect(await runCli(['down', ...ours], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
   expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
   expect(await ownerOf(pid)).toBeNull();
+});
+
+test("the screen's Take down ends it too, so that the network goes", async () => {
+  await upObserved();
+  const screen = openTerminal({ args: ours });
+  onTestFinished(screen.close);
+  await screen.waitFor(/watching/, 30_000);
+  screen.press(':');
+  await screen.waitFor(/Enter do it/);
+  screen.press('take down');
+  await screen.waitFor(/: take down/);
+  screen.press('Enter');
+  await screen.waitFor(/Observe ends with it/, 30_000);
+  screen.press(project);
+  await screen.waitFor(new RegExp(`> ${project}`));
+  screen.press('Enter');
+  await screen.waitFor(/containers removed/, 90_000);
+  expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
+  expect((await docker.listNetworks()).map(({ Name }) => Name)).not.toContain(project);
 });

@@ -13,7 +13,7 @@ import { connectEngine } from '../../engine/connect.ts';
 import { lastLines, type Run } from '../../engine/run.ts';
 import { engineTools } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
-import { observerOf } from '../../systems/find/graphs.ts';
+import { observerLabel, observerOf } from '../../systems/find/graphs.ts';
 import { composeProject } from '../action-means.ts';
 import { stopWatcher } from '../metrics/watcher.ts';
 import { refuseStack } from '../swarm/down.ts';
@@ -109,8 +109,6 @@ async function endObserving(options: DownOptions, stack: string, cli: Run, progr
   await byLabels(options, cli, found, progress);
   progress.done(summary(found, options.volumes));
 }
-/** As compose/observe.yaml has it: another's project may have that name, too. */
-const observerLabel = 'paws-top.observe';
 
 /** The data stays, and with the containers goes what may be the last copy of its passwords: another user may have made them. */
 async function keepSecrets(

@@ -4,6 +4,8 @@ import { publishedEndpoint } from './endpoints.ts';
 
 /** The Compose project of what `up --observe` starts beside a stack. */
 export const observerOf = (stack: string): string => `${stack}-observe`;
+/** As compose/observe.yaml has it: another's project may have that name, too. */
+export const observerLabel = 'paws-top.observe';
 
 const doors = [
   ['grafana', 3000],
