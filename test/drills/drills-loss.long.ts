@@ -91,7 +91,9 @@ test('without synchronous replication, what is acknowledged after replication is
     () => soFar(recorder.file).events.find(({ fact, lostMs }) => fact?.topic === 'patroni.writable' && lostMs) ?? null,
     10_000,
   );
-  expect(told.text).toMatch(/^patroni\d acknowledges writes again after .*; those of [23] s before are lost$/);
+  expect(told.text).toMatch(/^patroni\d acknowledges writes again after .*; those of [1-3] s before are lost$/);
+  const ledgerMs = (last?.ackedMs ?? 0) - (first?.ackedMs ?? 0);
+  expect(Math.abs((told.lostMs ?? 0) - ledgerMs)).toBeLessThan(1_500);
   await recorder.kill();
 });
 
