@@ -9,6 +9,8 @@ export const reachMs = 5_000;
 const lateCauseMs = 10_000;
 /** An outage that begins so long after the cause began with it: a partition is noticed when a lease is over, ms. */
 const outageReachMs = 30_000;
+/** The same for a write that failed: the one before it, a second earlier, was acknowledged. */
+const provenReachMs = 2_000;
 /** Own trouble that is told so soon after is why, and not the system that seemed to drag this one along, ms. */
 const ownCauseMs = 2_000;
 
@@ -95,7 +97,9 @@ function taken(incident: Incident, at: number, sign: Sign): Incident {
   }
   // Agreed to be down is the old master, of whom another may have taken over already.
   if (outageSince !== null || (sign.detected && outageMs > 0)) return incident;
-  const first = outageMs === 0 && incident.cause !== null && at - from <= outageReachMs;
+  // Who is dragged along may go on for a while, as Patroni does without etcd.
+  const isOwn = incident.cause !== null && incident.cause.system === undefined;
+  const first = outageMs === 0 && isOwn && at - from <= (sign.proof ? provenReachMs : outageReachMs);
   return { ...incident, outageSince: first ? from : Math.max(from, at) };
 }
 

@@ -199,6 +199,19 @@ describe('several at once', () => {
       by: null,
     });
   });
+
+  test.each([
+    ['it is dragged along', dragged.slice(0, 3), {}],
+    ['writes were acknowledged after its cause', [killed('patroni3', 'patroni', 10)], { source: 'paws-top' }],
+  ] as const)('an outage is not dated back to the first sign where %s', (_, before, teller) => {
+    const log = logOf(
+      ...before,
+      verdict('patroni', 'degraded', 10.1),
+      fact('patroni', 'patroni.writable', 'no', 24, { ...teller, system: 'patroni' }),
+      fact('patroni', 'patroni.writable', 'yes', 29, { ...teller, system: 'patroni' }),
+    );
+    expect(incidentsOf(log).at(-1)).toMatchObject({ system: 'patroni', outageMs: 5_000 });
+  });
 });
 
 describe('what is planned', () => {
