@@ -20,6 +20,7 @@ import type { Hearsay, SystemPane } from './kit/pane.ts';
 import type { Probe } from './kit/probe.ts';
 import type { Clients } from './kit/sessions.ts';
 import type { StatusPart } from './kit/status.ts';
+import type { SystemUndo } from './kit/types.ts';
 import type { Shapes } from './systems.ts';
 
 export type Tell = (push: Push) => void;
@@ -99,9 +100,20 @@ export type System<S extends Shape = Shape> = {
   readonly requests?: Readonly<Record<string, Request>>;
   /** Puts right what a change of it that was cut short has left, as the journal has it, `redis-settle`; a sentence, null: all was right. */
   readonly settle?: (undo: never, ways: Ways) => Promise<string | null>;
+  /** Runs the journal's `SystemUndo` steps, by their `action`. */
+  readonly undo?: Readonly<Record<string, () => Promise<RunUndo>>>;
   /** Who can be meant by a drill, what can be broken, and what is predicted of that. */
   readonly drills?: () => Promise<Breakable>;
 };
+
+/**
+ * Undoes one change and reads the state back; safe to run twice. Resolves with a description of what it did, or null if nothing was
+ * left to undo. @throws StackError unless the change is confirmed to be undone, which keeps its journal entry
+ */
+export type RunUndo = (
+  step: SystemUndo,
+  context: { readonly engine: Engine; readonly access: Ways },
+) => Promise<string | null>;
 
 /** Where a drill writes, and what it is held to. */
 export type Writes = {

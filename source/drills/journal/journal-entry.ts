@@ -49,6 +49,7 @@ const undos: Readonly<Record<Undo['op'], Check>> = {
     name: text,
     patch: shape({ synchronous_node_count: (value) => value === null || number(value) }),
   }),
+  system: shape({ system: text, action: text, name: text, data: isObject }),
   'clean-ledger': shape({ name: text, run: text, system: text }),
 };
 const undo: Check = (value) => {

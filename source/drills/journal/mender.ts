@@ -11,6 +11,13 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
       project,
       settle: async (undo) => {
         const { systemCalled } = await import('../../systems/systems.ts');
+        if (undo.op === 'system') {
+          const load = systemCalled(undo.system)?.undo?.[undo.action];
+          if (load === undefined) {
+            throw new StackError('precondition', `unknown undo step "${undo.action}": run heal with a newer paws-top`);
+          }
+          return (await load())(undo, { engine, access: await survey(project) });
+        }
         const settle = systemCalled(undo.op.replace('-settle', ''))?.settle;
         if (settle === undefined) throw new StackError('internal', `nobody here knows how to do ${undo.op}`);
         return settle(undo as never, await survey(project));

@@ -105,7 +105,17 @@ export type Action = {
 };
 
 /** What a change that was cut short has left behind, and how it is put right: kept in the fault journal. */
-export type ActionUndo = RedisSettle | PatroniSettle;
+export type ActionUndo = RedisSettle | PatroniSettle | SystemUndo;
+/** An undo step that the journal stores without interpreting it: `System.undo[action]` of that system runs it. */
+export type SystemUndo = {
+  readonly op: 'system';
+  readonly system: System;
+  readonly action: string;
+  /** What is undone, for messages: `pause of pgbouncer`. */
+  readonly name: string;
+  /** Stored on disk, so it must not contain secrets. */
+  readonly data: Readonly<Record<string, string | number | boolean | null>>;
+};
 /** The same of a container; `end`: one that removes itself then. */
 export type ContainerUndo = { readonly op: 'start' | 'end'; readonly container: string; readonly name: string };
 

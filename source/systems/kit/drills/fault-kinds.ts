@@ -33,4 +33,4 @@ export function faultName(fault: Fault): string {
 }
 
 /** What a system has to put right itself, `redis-settle`. */
-export const isSettle = (undo: Undo): undo is ActionUndo => undo.op.endsWith('-settle');
+export const isSettle = (undo: Undo): undo is ActionUndo => undo.op === 'system' || undo.op.endsWith('-settle');
