@@ -1,3 +1,4 @@
+import { dirname, resolve } from 'node:path';
 import { type App, appsIn } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { hostOf } from '../base/members.ts';
@@ -12,6 +13,8 @@ export type ProjectFile = {
   readonly stack: string;
   /** The engines that it runs on, each as `--host` takes it. */
   readonly hosts?: readonly string[];
+  /** The top-level `sslmode` and `sslrootcert`: the default for every member. */
+  readonly ssl?: SslSettings;
   readonly systems: Readonly<Record<string, SaidSystem>>;
   readonly services: Readonly<Record<string, SaidService>>;
   /** What is to survive a drill. */
@@ -19,8 +22,15 @@ export type ProjectFile = {
   /** What is said of a receiver of alerts; its variables need be set only where it is asked for. @throws StackError `usage` */
   readonly notify?: (kind: string) => unknown;
 };
+/** libpq's modes: https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION */
+export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
+export type SslSettings = {
+  readonly sslmode?: (typeof sslModes)[number];
+  /** An absolute path, or `system` for the operating system's CAs, as in libpq. */
+  readonly sslrootcert?: string;
+};
 /** Variables of the environment are filled in. */
-export type Settings = {
+export type Settings = SslSettings & {
   readonly port?: number;
   readonly tls?: boolean;
   readonly user?: string;
@@ -40,7 +50,7 @@ export type SaidService = { readonly system: string | null; readonly settings: S
 type Env = Readonly<Record<string, string | undefined>>;
 type Named = Readonly<Record<string, unknown>>;
 
-const settings = ['port', 'tls', 'user', 'password', 'database', 'postgres'];
+const settings = ['port', 'tls', 'user', 'password', 'database', 'postgres', 'sslmode', 'sslrootcert'];
 
 /** @throws StackError `usage`: what is wrong, without a word of the file that may be a secret */
 export function parseProjectFile(text: string, path: string, env: Env): ProjectFile {
@@ -54,7 +64,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
         : 'no YAML with names at its first level',
     );
   }
-  const { stack, hosts, services, notify, app: _, ...systems } = tree;
+  const { stack, hosts, services, notify, app: _, sslmode = '', sslrootcert = '', ...systems } = tree;
 
   const fill = (value: string, place: string): string =>
     value.replace(/\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi, (_, twice?: string, braced?: string, plain?: string) => {
@@ -85,6 +95,9 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
       if (port > 0 && port < 65_536) return port;
       throw wrong(`${place} is no port`);
     }
+    if (name === 'sslrootcert') return said === 'system' ? said : resolve(dirname(path), said);
+    if (name === 'sslmode' && !sslModes.some((mode) => mode === said))
+      throw wrong(`${place} must be one of ${sslModes.join(', ')}`);
     if (name !== 'tls') return said;
     if (/^(true|yes|on|false|no|off)$/i.test(said)) return /^(true|yes|on)$/i.test(said);
     throw wrong(`${place} is true or false`);
@@ -133,6 +146,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
     path,
     ...(engines.length === 0 ? {} : { hosts: engines }),
     stack: stack ? String(stack) : path.replace(/^.*\//, '').replace(/\.ya?ml$/, ''),
+    ssl: settingsIn({ sslmode, sslrootcert }, 'the file'),
     apps: appsIn(filled(parseYaml(text)?.app, 'app'), (what) => {
       throw wrong(what);
     }),
