@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { memberAt } from '../../source/base/members.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { listedStack } from '../../source/systems/find/listed.ts';
 
@@ -65,4 +66,32 @@ test('an address is taken in every form that it is written in', async () => {
     ['c', '10.0.0.3', 2379, 'tls'],
     ['d', '10.0.0.9', 2379],
   ]);
+});
+
+test.each([
+  ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7102', 'b'],
+  ['127.0.0.1:7101', '127.0.0.1:7102', 'localhost:7101', 'a'],
+  ['localhost:7101', 'localhost:7102', '127.0.0.1:7102', 'b'],
+  ['[::1]:7101', '[::1]:7102', '[::1]:7102', 'b'],
+  ['127.0.0.2:6379', '127.0.0.3:6379', '127.0.0.3:6379', 'b'],
+  ['10.0.0.1:7101', '10.0.0.1:7102', '127.0.0.1:7101', 'a'],
+  ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103', undefined],
+  ['10.0.0.1:7101', '10.0.0.2:7102', '127.0.0.1:7101', undefined],
+])('of the members a at %s and b at %s, the address %s means %s', async (a, b, address, name) => {
+  const { topology } = await listedStack(parse(`redis: { members: { a: "${a}", b: "${b}" } }`));
+  expect(memberAt(topology.members, address)?.name).toBe(name);
+});
+
+test('sslmode and sslrootcert are read at every level, with paths relative to the file', () => {
+  const file = parse(`sslmode: verify-ca
+sslrootcert: ca.pem
+patroni: { members: [a], sslrootcert: system, postgres: { sslmode: verify-full, sslrootcert: ../pg.pem } }
+services: { cache: { sslmode: require } }`);
+  expect(file.ssl).toEqual({ sslmode: 'verify-ca', sslrootcert: '/srv/ca.pem' });
+  expect(file.systems.patroni?.settings).toEqual({
+    sslrootcert: 'system',
+    postgres: { sslmode: 'verify-full', sslrootcert: '/pg.pem' },
+  });
+  expect(file.services.cache?.settings).toEqual({ sslmode: 'require' });
+  expect(() => parse('sslmode: verify')).toThrow(/verify-full/);
 });

@@ -7,6 +7,7 @@ import type { MemberConfig } from './config.ts';
 import { withPort } from './ports.ts';
 
 const loopback = /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/;
+export const isLoopback = (alias: string): boolean => loopback.test(alias);
 
 /**
  * Every name and address by which others may speak of a member, lower case, without repeats; with a port where the address is
@@ -38,7 +39,12 @@ export function aliasesOf(
 }
 
 /** Where a member listens in its network, and whether others are in that too. */
-export type Place = { readonly port: number | null; readonly shared: boolean };
+export type Place = {
+  readonly port: number | null;
+  readonly shared: boolean;
+  /** The loopback addresses at which others reach it, where they are known: it keeps these, with its port. */
+  readonly loopbacks?: readonly string[];
+};
 
 /**
  * Tells members of one system apart: a name that two of them go by, as where they share a network, holds with the port only, and
@@ -52,10 +58,10 @@ export function distinct(members: readonly Member[], placeOf: (member: Member) =
     );
   };
   const first = members.map((member) => {
-    const { shared, port } = placeOf(member);
+    const { shared, port, loopbacks = shared ? ['127.0.0.1', 'localhost'] : [] } = placeOf(member);
     const own = member.aliases.filter((alias) => !loopback.test(alias));
-    const near = shared && port !== null ? ['127.0.0.1', 'localhost'].map((host) => withPort(host, port)) : [];
-    return { ...member, aliases: [...own, ...near] };
+    const near = port === null ? [] : loopbacks.map((host) => withPort(host, port));
+    return { ...member, aliases: [...new Set([...own, ...near])] };
   });
   const ambiguous = ambiguousAmong(first);
   const second = first.map((member) => ({

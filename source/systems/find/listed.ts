@@ -1,13 +1,14 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
+import { hostOf } from '../../base/members.ts';
 import { byName, type Member, type System as Name } from '../../base/topology.ts';
 import type { ProjectFile, SaidSystem, Settings } from '../../engine/project-file.ts';
 import type { Access, Discovered, Endpoint } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { distinct } from './aliases.ts';
+import { distinct, isLoopback } from './aliases.ts';
 import { credentialsOf } from './finding.ts';
 import { withPort } from './ports.ts';
 
@@ -19,15 +20,29 @@ export async function listedStack({ stack, systems: listed }: ProjectFile): Prom
       (listed[system]?.members ?? []).map((one) => wayOf(system, one, listed[system]?.settings ?? {})),
     ),
   );
-  const places = new Map(found.map(({ way, port }) => [way.member, port]));
+  const isOneHost = new Set(found.map(({ host }) => host)).size === 1;
+  const places = new Map(
+    found.map(({ way, host, port }) => [
+      way.member,
+      { port, shared: false, loopbacks: loopbacksOf([host, ...way.member.aliases], isOneHost) },
+    ]),
+  );
   const members = distinct(
     found.map(({ way }) => way.member),
-    (member) => ({ port: places.get(member) ?? null, shared: false }),
+    (member) => places.get(member) ?? { port: null, shared: false },
   );
   return {
     topology: { stack, profile: null, containers: [], members: members.toSorted(byName) },
     access: found.map(({ way }, index) => ({ ...way, member: members[index] ?? way.member })),
   };
+}
+
+const localhost = ['127.0.0.1', 'localhost', '::1'];
+
+/** Members on one host may refer to each other by its loopback, under any of its names. 127.0.0.2 is a host of its own. */
+function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly string[] {
+  const own = aliases.filter((alias) => isLoopback(alias) && alias === hostOf(alias));
+  return isOneHost || own.some((alias) => localhost.includes(alias)) ? [...own, ...localhost] : own;
 }
 
 /** @throws StackError `usage` */
@@ -41,7 +56,7 @@ async function wayOf(
   system: Name,
   { name, host, ...said }: SaidSystem['members'][number],
   settings: Settings,
-): Promise<{ readonly way: Access; readonly port: number }> {
+): Promise<{ readonly way: Access; readonly host: string; readonly port: number }> {
   const { find }: System = systems[system];
   const port = said.port ?? settings.port ?? find.port;
   const endpoint: Endpoint = { via: 'address', host, port };
@@ -65,5 +80,5 @@ async function wayOf(
           },
     tls: settings.tls ?? said.tls,
   };
-  return { way, port };
+  return { way, host, port };
 }
