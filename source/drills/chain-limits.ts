@@ -1,19 +1,17 @@
 import { count } from '../base/format.ts';
-import type { AppResult, DrillReport, Measured, SystemResult } from '../systems/kit/drills/types.ts';
+import type {
+  AppLimits,
+  AppResult,
+  DrillReport,
+  Limits,
+  LimitsBySystem,
+  SystemResult,
+} from '../systems/kit/drills/types.ts';
 import type { Value } from './chain-nodes.ts';
 import { measuredSystems } from './measured.ts';
 import { limit, seconds } from './words.ts';
 
-/** What a step of a chain holds a system to, beside what its drill expects anyway. Absent: not held to it. */
-export type Limits = {
-  readonly outageMs?: number;
-  readonly writableMs?: number;
-  /** At most so many acknowledged writes. */
-  readonly lost?: number;
-};
-/** `app`: what each application is held to. */
-export type LimitsBySystem = Readonly<Record<Measured, Limits>> & { readonly app?: AppLimits };
-export type AppLimits = Pick<Limits, 'outageMs'> & { readonly failedPercent?: number };
+export type { AppLimits, Limits, LimitsBySystem };
 
 /** Reads what stands under `expect`. @throws StackError `usage` */
 export function limitsOf(value: Value | null): LimitsBySystem {

@@ -66,6 +66,17 @@ export type SystemResult = {
   readonly lane: Lane;
 };
 
+/** What `expect` in a drill file allows a system at most. Absent: no limit. */
+export type Limits = {
+  readonly outageMs?: number;
+  readonly writableMs?: number;
+  /** Acknowledged writes. */
+  readonly lost?: number;
+};
+export type AppLimits = Pick<Limits, 'outageMs'> & { readonly failedPercent?: number };
+/** `app` applies to each application. */
+export type LimitsBySystem = Readonly<Record<Measured, Limits>> & { readonly app?: AppLimits };
+
 /** What became of an application that was asked all the while; ms. */
 export type AppResult = {
   /** Its URL or command, without secrets. */
