@@ -1,3 +1,6 @@
+import { list } from '../base/format.ts';
+import { displayName } from '../base/replicas.ts';
+import { withReplicaNames } from '../engine/replicas.ts';
 import { containerRow } from '../systems/kit/actions/targets.ts';
 import type { Action, Given, Preview, Seen, Target } from '../systems/kit/types.ts';
 import { nameOf, onlyWhile } from './container-actions.ts';
@@ -51,14 +54,22 @@ const runs = (target: Target, seen: Seen): boolean =>
   ['running', 'restarting'].includes(containerRow(target, seen)?.state ?? 'missing');
 
 async function previewGone(taking: Taking, given: Given): Promise<Preview> {
-  const [{ dataInside, tellingLoss }, preview, all] = await Promise.all([
+  const [{ dataInside, tellingLoss, withWarning }, preview, all] = await Promise.all([
     import('./data-inside.ts'),
     previewAway(taking, given),
     given.means.containers(),
   ]);
   const names = given.targets.map(nameOf);
-  const containers = all.filter(({ container }) => names.includes(container.name));
-  return tellingLoss(preview, dataInside(containers, { inherits: taking === recreate }));
+  // Compose cannot recreate one replica: `up --force-recreate` takes a service.
+  const services = taking === recreate ? given.targets.map((target) => serviceOf(target, given.seen)) : [];
+  const siblings = given.seen.report.containers.filter(
+    ({ name, service, replica }) => replica !== undefined && services.includes(service) && !names.includes(name),
+  );
+  const affected = [...names, ...siblings.map(({ name }) => name)];
+  const containers = withReplicaNames(all).filter(({ container }) => affected.includes(container.name));
+  const warning = `${list(siblings.map(displayName))} will be recreated at the same time: Compose recreates all replicas of a service.`;
+  const whole = siblings.length === 0 ? preview : withWarning(preview, warning);
+  return tellingLoss(whole, dataInside(containers, { inherits: taking === recreate }));
 }
 
 async function previewRemove(given: Given): Promise<Preview> {

@@ -1,4 +1,5 @@
 import { list } from '../base/format.ts';
+import { withReplicaNames } from '../engine/replicas.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recognise } from '../systems/find/recognise.ts';
 import { isDataInside } from '../systems/kit/data-inside.ts';
@@ -11,9 +12,9 @@ export const dataInside = (
   containers: readonly ContainerDetails[],
   { inherits = false }: { readonly inherits?: boolean } = {},
 ): readonly string[] =>
-  containers
+  withReplicaNames(containers)
     .filter((details) => hasData(details) && isDataInside(details, inherits))
-    .map(({ container }) => container.service ?? container.name)
+    .map(({ container }) => container.replica ?? container.service ?? container.name)
     .toSorted();
 
 /** Those that take writes themselves. */
@@ -24,9 +25,12 @@ const hasData = (details: ContainerDetails): boolean =>
 export function tellingLoss(preview: Preview, lost: readonly string[]): Preview {
   if (lost.length === 0) return preview;
   const [has, its] = lost.length === 1 ? ['has', 'its'] : ['have', 'their'];
-  return {
-    ...preview,
-    effects: [...preview.effects, `${list(lost)} ${has} no volume for ${its} data, which is gone then.`],
-    choices: [leaveIt, ...preview.choices.filter(({ id }) => id !== leaveIt.id)],
-  };
+  return withWarning(preview, `${list(lost)} ${has} no volume for ${its} data, which is gone then.`);
 }
+
+/** Adds an effect that the user may not expect, and makes cancelling the default choice. */
+export const withWarning = (preview: Preview, warning: string): Preview => ({
+  ...preview,
+  effects: [...preview.effects, warning],
+  choices: [leaveIt, ...preview.choices.filter(({ id }) => id !== leaveIt.id)],
+});

@@ -1,5 +1,6 @@
 import { StackError } from '../base/errors.ts';
 import { list, plural } from '../base/format.ts';
+import { displayName } from '../base/replicas.ts';
 import type { ContainerRow } from '../stack/report.ts';
 import { observerLabel, observerOf } from '../systems/find/graphs.ts';
 import { leaveIt, leftAlone, previewOf, startWords } from '../systems/kit/preview.ts';
@@ -25,7 +26,7 @@ function stopped({ report }: Seen): { readonly start: readonly ContainerRow[]; r
 
 function previewUp({ seen }: Given): Preview {
   const { start, make } = stopped(seen);
-  const names = [...start.map(({ service, name }) => service ?? name), ...make];
+  const names = [...start.map(displayName), ...make];
   return previewOf({
     effects: [`${list(names)} ${names.length === 1 ? 'starts' : 'start'}; awaited until everything is ok.`],
     literal: [
@@ -40,10 +41,10 @@ async function up(running: Running): Promise<string> {
   const { means, seen, say, signal } = running;
   const { start, make } = stopped(means.seen() ?? seen);
   // At once: an etcd or a Patroni that starts alone waits for the others.
-  for (const { name, service } of start) {
+  for (const container of start) {
     signal.throwIfAborted();
-    await means.engine.control.start(name);
-    say(`${service ?? name} started`);
+    await means.engine.control.start(container.name);
+    say(`${displayName(container)} started`);
   }
   if (make.length > 0) {
     await (await composing()).byCompose(means, startWords(make), { what: `making ${list(make)}`, signal });

@@ -28,6 +28,8 @@ export type Container = {
   readonly name: string;
   /** Compose service, or null outside of Compose. */
   readonly service: string | null;
+  /** Its name among the replicas of a scaled service, `api-2`; absent where the service has one container. */
+  readonly replica?: string;
   readonly project: string | null;
   readonly image: string;
   readonly role: ContainerRole;
@@ -60,7 +62,7 @@ export const withoutHost = (name: string): string => name.replace(/@.*/, '');
 
 /** One process of a cluster: an etcd node, a Patroni node with its Postgres, a Redis, a Sentinel. */
 export type Member = {
-  /** Unique within its system: the compose service, else the container's name. */
+  /** Unique within its system: the compose service, its replica (`redis-2`), else the container's name. */
   readonly name: string;
   readonly system: System;
   /** Name of the container behind it. */

@@ -96,7 +96,11 @@ const lookups: Record<Parameters<Lookup>[0], (said: Said, env: NodeJS.ProcessEnv
   async service(said, env) {
     const { chooseStack } = await import('../systems/find/choose.ts');
     const { containers } = chooseStack(await containersOf(said, env), said.project ?? null);
-    return containers.map(({ details: { container } }) => container.service ?? container.name);
+    const { withReplicaNames } = await import('../engine/replicas.ts');
+    return withReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
+      container.service ?? container.name,
+      ...(container.replica === undefined ? [] : [container.replica]),
+    ]);
   },
   async project(said, env) {
     return (await containersOf(said, env)).flatMap(({ container }) => container.project ?? []);

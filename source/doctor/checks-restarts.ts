@@ -1,4 +1,5 @@
 import { clip, plural } from '../base/format.ts';
+import { withReplicaNames } from '../engine/replicas.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { Ailment, Check } from '../systems/kit/check.ts';
 import { isLooping } from '../systems/kit/facts-lines.ts';
@@ -20,8 +21,8 @@ export const restartChecks: readonly Check[] = [
 
 /** Last lines are read also of those who ended, or run and follow nobody, of whom other checks speak. */
 function looping({ containers, lastLines, seen }: DoctorFacts): readonly Ailment[] {
-  return containers.flatMap(({ container }) => {
-    const { name, service, restarts, startedAt } = container;
+  return withReplicaNames(containers).flatMap(({ container }) => {
+    const { name, service, replica, restarts, startedAt } = container;
     const lines = lastLines[name];
     if (lines === undefined || !isLooping(container, seen?.snapshot.at ?? startedAt ?? 0)) return [];
     const found = causeOf(lines ?? []);
@@ -39,7 +40,7 @@ function looping({ containers, lastLines, seen }: DoctorFacts): readonly Ailment
       text: `it starts again and again (${plural(restarts, 'restart')})${cause === null ? '' : `: ${cause}`}`,
       how: line === undefined ? silent : `it said: ${clip(line.trim(), 200)}`,
     };
-    return [{ ...ailment, mend: found?.mend ?? `Read its log: paws-top logs ${service ?? name}` }];
+    return [{ ...ailment, mend: found?.mend ?? `Read its log: paws-top logs ${replica ?? service ?? name}` }];
   });
 }
 

@@ -33,7 +33,7 @@ function containerOf({ system, member }: Reason, report: Report): ContainerRow |
   if (member === undefined || system === 'engine') return undefined;
   const members = system === 'containers' ? [] : (report[system]?.members ?? []);
   const name = members.find((row) => row.name === member)?.container ?? member;
-  return report.containers.find((row) => row.name === name || row.service === name);
+  return report.containers.find((row) => row.name === name || row.replica === name || row.service === name);
 }
 
 /** By the images of the containers that are left. */

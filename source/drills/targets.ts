@@ -1,4 +1,4 @@
-import type { System } from '../base/topology.ts';
+import type { Member, System } from '../base/topology.ts';
 import type { Seen, Selector, Target } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { breakables } from './breakables.ts';
@@ -23,12 +23,23 @@ export function targetsOf(selector: Selector, seen: Seen): readonly Target[] {
     return named(system, role?.of(seen.report) ?? [], seen);
   }
   const system = systemOf(selector.member, seen);
-  return system === null ? [] : named(system, [selector.member], seen);
+  if (system === null) return [];
+  const names = membersOf(seen.snapshot, system).flatMap((one) =>
+    isCalled(one, selector.member, seen) ? [one.name] : [],
+  );
+  return named(system, names, seen);
 }
 
 /** Whose member that is; null: nobody's. */
-export const systemOf = (member: string, { snapshot }: Seen): string | null =>
-  Object.keys(systems).find((system) => membersOf(snapshot, system).some(({ name }) => name === member)) ?? null;
+export const systemOf = (member: string, seen: Seen): string | null =>
+  Object.keys(systems).find((system) => membersOf(seen.snapshot, system).some((one) => isCalled(one, member, seen))) ??
+  null;
+
+/** A replica of a scaled service also answers to its container's name, which existing drill files use. */
+const isCalled = (member: Pick<Member, 'name' | 'container'>, wanted: string, { snapshot }: Seen): boolean =>
+  member.name === wanted ||
+  (member.container === wanted &&
+    snapshot.containers.some(({ name, replica }) => name === wanted && replica === member.name));
 
 function named(system: string, names: readonly string[], { snapshot }: Seen): readonly Target[] {
   return names.flatMap((name) => {

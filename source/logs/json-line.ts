@@ -6,6 +6,8 @@ export type JsonLine = {
   readonly at: string;
   /** null: a marker, which is of none. */
   readonly service: string | null;
+  /** `api-2`; absent where the service has one container. */
+  readonly replica?: string;
   readonly container: string | null;
   /** `note` is a line of our own: a restart, a marker. */
   readonly stream: 'stdout' | 'stderr' | 'note';
@@ -31,6 +33,7 @@ export function jsonLine(
   return {
     at: isoMoment(line.at),
     service: source?.service ?? null,
+    ...(source?.replica === undefined ? {} : { replica: source.replica }),
     container: source?.container ?? null,
     stream: streams[line.kind],
     level: line.level,

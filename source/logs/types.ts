@@ -17,8 +17,10 @@ export type Source = {
   readonly index: number;
   /** Container's name. */
   readonly container: string;
-  /** What stands before a line: the Compose service, else the container's name. */
+  /** The Compose service, else the container's name. */
   readonly service: string;
+  /** `api-2`, once its service has several sources. */
+  readonly replica?: string;
 };
 
 /** A line as it comes from a stream. */

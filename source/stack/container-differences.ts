@@ -8,7 +8,7 @@ import type { ContainerRow } from './report.ts';
 /** What of a container is compared. */
 type Box = Pick<
   ContainerRow,
-  'id' | 'name' | 'service' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
+  'id' | 'name' | 'service' | 'replica' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
 > &
   Partial<Pick<Container, 'project' | 'network'>>;
 

@@ -1,7 +1,7 @@
 import { list, plain } from '../base/format.ts';
 import { because } from '../base/member-reasons.ts';
 import { containerTrouble, rowError } from '../base/presence.ts';
-import { serviceAt } from '../base/topology.ts';
+import { displayName } from '../base/replicas.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { ContainerRow, Reason } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -27,9 +27,9 @@ const noticesOf = (boxes: readonly Box[]): readonly Reason[] =>
     return because('containers', notice.level, null, `${plain(notice.text)}${whose}`);
   });
 
-/** What to call a container: its service, its name, or the beginning of its id. */
-export const labelOf = (box: { readonly service: string | null; readonly name: string; readonly id: string }): string =>
-  plain(serviceAt(box) ?? '') || plain(box.name) || box.id.slice(0, 12) || 'a container without a name';
+/** What to call a container: its replica, its service, its name, or the beginning of its id. */
+export const labelOf = (box: Pick<Box, 'service' | 'replica' | 'name' | 'id'>): string =>
+  plain(displayName(box)) || plain(box.name) || box.id.slice(0, 12) || 'a container without a name';
 
 /** Many in the same trouble share a sentence. */
 function reasonsOf(boxes: readonly Box[]): readonly Reason[] {
@@ -65,6 +65,7 @@ function row(box: Box, now: number): ContainerRow {
   return {
     name: box.name,
     service: box.service,
+    ...(box.replica === undefined ? {} : { replica: box.replica }),
     ...(box.host === undefined ? {} : { host: box.host }),
     id: box.id,
     image: box.image,

@@ -32,6 +32,8 @@ export type RowReading = {
 export type ContainerRow = {
   readonly name: string;
   readonly service: string | null;
+  /** `api-2`, where the service is scaled. */
+  readonly replica?: string;
   /** Where there are several. */
   readonly host?: string;
   readonly id: string;

@@ -48,7 +48,7 @@ export function systemDifferences(previous: Report, next: Report, known: KnownSy
   const before = new Map(each(previous).map((one) => [one.key, one.report]));
   const changesIn = ({ key, system, cluster, report: now }: One): readonly Difference[] => {
     const old = before.get(key);
-    if (old === undefined || isUnknown(now)) return [];
+    if (old === undefined || isUnknown(now) || hasRenamedMember(known[key] ?? old, now)) return [];
     const changed = (systems[system] as System).changes(known[key] ?? old, now);
     return cluster === '' ? changed : changed.map((difference) => within(cluster, difference));
   };
@@ -58,6 +58,12 @@ export function systemDifferences(previous: Report, next: Report, known: KnownSy
     ...all.filter((one) => one.system === system).flatMap(changesIn),
   ]);
 }
+
+/** Scaling a service turns `redis` into `redis-1` and back, which must not read as a change of leader. */
+const hasRenamedMember = (old: Shape['report'], now: Shape['report']): boolean =>
+  now.members.some(({ name, container }) =>
+    old.members.some((was) => container !== '' && was.container === container && was.name !== name),
+  );
 
 /** Its facts are not those of the other clusters. */
 function within(cluster: string, { fact, implies, text, subject, ...difference }: Difference): Difference {

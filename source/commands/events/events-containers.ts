@@ -1,5 +1,7 @@
 import type { Told } from '../../base/events.ts';
+import { replicaNamer } from '../../base/replicas.ts';
 import { withoutHost } from '../../base/topology.ts';
+import { isOneOff } from '../../engine/replicas.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
 import { containerMoment, ended } from '../../stack/container-differences.ts';
 import { labelOf } from '../../stack/container-rules.ts';
@@ -35,11 +37,18 @@ export function containerMemories(
   { snapshot, engine, boxes }: Memory,
   who: (label: string, at: number) => Doer | null,
 ): readonly Told[] {
-  const own = engine.flatMap((event) => {
+  const ofStack = engine.flatMap((event) => {
     const known = knownAs(event, snapshot);
-    const label = labelFor(event, known, snapshot.stack);
-    return label === null ? [] : [{ event, label, known }];
+    const container = known ?? removedContainer(event, snapshot.stack);
+    return container === null ? [] : [{ event, container, known }];
   });
+  // A replica that was scaled away is known only from its events. Existing containers keep the names that they have now.
+  const replicaOf = replicaNamer([...snapshot.containers, ...ofStack.map(({ container }) => container)]);
+  const own = ofStack.map(({ event, container, known }) => ({
+    event,
+    known,
+    label: labelOf(known ?? { ...container, ...replicaOf(container) }),
+  }));
   const moved = own.filter(({ event: { action } }) => /^(create|start|kill|stop|die|destroy)$/.test(action));
   /** A container that starts or ends joins and leaves its networks by that, however long a busy engine takes for it. */
   const byItself = (event: EngineEvent): boolean => {
@@ -59,7 +68,7 @@ export function containerMemories(
     return words === null ? [] : [toldOf(label, event.at, words, who(label, event.at)?.by ?? null)];
   });
   const untold = boxes.flatMap(({ container, endedBefore }) => {
-    const label = labelOf(container);
+    const label = labelOf(snapshot.containers.find(({ id }) => id === container.id) ?? container);
     const turns = turnsOf(container, endedBefore ?? null);
     return turns
       .filter(({ at, ends }) => !told.some((one) => one.subject === label && near(one.at, at) && isEnd(one) === ends))
@@ -86,23 +95,20 @@ type Known = Snapshot['containers'][number] | undefined;
 const knownAs = ({ containerId, name }: EngineEvent, { containers }: Snapshot): Known =>
   containers.find((one) => one.id === containerId) ?? containers.find((one) => one.name === name);
 
-/** Whose it is, also of a container that is gone by now; null: none of this stack's. */
-function labelFor(
+/** The container of an event that is gone by now; null: none of this stack's. */
+function removedContainer(
   { containerId, name, project, attributes }: EngineEvent,
-  known: Known,
   stack: Snapshot['stack'],
-): string | null {
-  if (known !== undefined) return labelOf(known);
-  const isOneOff = attributes['com.docker.compose.oneoff']?.toLowerCase() === 'true';
-  if (project === null || project !== stack || isOneOff) return null;
-  return labelOf({
+): Parameters<typeof labelOf>[0] | null {
+  if (project === null || project !== stack || isOneOff(attributes)) return null;
+  return {
     service:
       attributes['com.docker.swarm.service.name']?.replace(`${attributes['com.docker.stack.namespace']}_`, '') ??
       attributes['com.docker.compose.service'] ??
       null,
     name,
     id: containerId,
-  });
+  };
 }
 
 /** As it is told when it happens, to a container that ran; that one is removed the engine tells only here. */

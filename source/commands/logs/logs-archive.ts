@@ -74,8 +74,7 @@ async function keep(options: LogsOptions, dir: string): Promise<number> {
     after,
   });
   reading.subscribe(() => {
-    for (const { source } of reading.sources)
-      numbers[source.index] = sources.numberOf(source.container, source.service);
+    for (const { source } of reading.sources) numbers[source.index] = sources.numberOf(source);
   });
   const trouble = createTrouble(say, flags.follow ?? true);
   trouble.watch(reading, range.services);

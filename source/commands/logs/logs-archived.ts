@@ -1,5 +1,6 @@
 import { type Archive, readArchived } from '../../logs/archive/archive-read.ts';
 import { entryTracker } from '../../logs/entries.ts';
+import { isSelected, nameReplicas, type Origin } from '../../logs/source-names.ts';
 import type { Moment } from '../../logs/types.ts';
 import type { Printer } from './logs-printer.ts';
 
@@ -10,7 +11,7 @@ export type ArchivedOptions = {
   readonly since: Moment | null;
   readonly tail: number | null;
   readonly printer: Printer;
-  readonly sourceOf: (container: string, service: string) => number;
+  readonly sourceOf: (origin: Origin) => number;
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 };
@@ -22,8 +23,8 @@ export function readArchive(options: ArchivedOptions): {
 } {
   const { archive, services, printer, sourceOf, signal } = options;
   const held = new Map<number, PromiseWithResolvers<void>>();
-  const chosen = archive.sources.filter(({ service }) => services?.includes(service) ?? true);
-  const numbered = chosen.map(({ service, container, files }) => ({ files, number: sourceOf(container, service) }));
+  const chosen = nameReplicas(archive.sources).filter((source) => isSelected(source, services));
+  const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
   for (const { number } of numbered) printer.open(number);
 
   const done = Promise.all(

@@ -1,6 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { serviceAt, withoutHost } from '../../base/topology.ts';
 import type { Engine } from '../../engine/types.ts';
+import { isSelected, nameReplicas, type Origin, sourceName } from '../../logs/source-names.ts';
 import type { Source } from '../../logs/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import type { Flags } from '../flags.ts';
@@ -22,7 +23,12 @@ export type LogsOptions = {
 export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'flags' | 'services' | 'connect'>) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
-  const there = containers.map(({ details: { container } }) => serviceAt(container) ?? container.name);
+  const there = nameReplicas(
+    containers.map(({ details: { container } }) => ({
+      container: container.name,
+      service: serviceAt(container) ?? container.name,
+    })),
+  );
   if (there.length === 0) {
     const where = flags.project === undefined ? '' : ` in project "${flags.project}"`;
     throw new StackError('precondition', `there are no containers${where} to read logs of`);
@@ -32,9 +38,7 @@ export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'fl
   return {
     services: wanted,
     /** Of those that are meant, by name. */
-    containers: containers
-      .filter((_, index) => wanted?.includes(there[index] ?? '') ?? true)
-      .map(({ details }) => details.container.name),
+    containers: there.filter((origin) => isSelected(origin, wanted)).map(({ container }) => container),
     project: name,
     async connect() {
       const taken = first ?? (await connect());
@@ -44,8 +48,8 @@ export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'fl
   };
 }
 
-export function checked(wanted: readonly string[], there: readonly string[]): readonly string[] | null {
-  const names = [...new Set(there)].sort();
+export function checked(wanted: readonly string[], there: readonly Origin[]): readonly string[] | null {
+  const names = [...new Set(there.flatMap((origin) => [origin.service, sourceName(origin)]))].sort();
   // Without a host it is that service on each of them.
   const meant = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
   const unknown = wanted.find((service) => meant(service).length === 0);
@@ -55,23 +59,27 @@ export function checked(wanted: readonly string[], there: readonly string[]): re
 
 /** Sources by number, given in the order in which they are first seen. */
 export type Sources = {
+  /** Another array after every change. */
   readonly all: readonly Source[];
   get(index: number): Source | null;
-  numberOf(container: string, service: string): number;
+  numberOf(origin: Origin): number;
 };
 
 export function createSources(): Sources {
-  const sources: Source[] = [];
+  let sources: readonly Source[] = [];
   const numbers = new Map<string, number>();
   return {
-    all: sources,
+    get all() {
+      return sources;
+    },
     get: (index) => sources[index] ?? null,
-    numberOf(container, service) {
-      const known = numbers.get(container);
-      if (known !== undefined) return known;
-      const index = sources.length;
-      sources.push({ index, container, service });
-      numbers.set(container, index);
+    numberOf(origin) {
+      const index = numbers.get(origin.container) ?? sources.length;
+      numbers.set(origin.container, index);
+      // A source becomes a replica when its service is scaled up.
+      if (index === sources.length || sources[index]?.replica !== origin.replica) {
+        sources = sources.toSpliced(index, 1, { ...origin, index });
+      }
       return index;
     },
   };

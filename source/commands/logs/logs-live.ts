@@ -1,5 +1,6 @@
 import type { Engine } from '../../engine/types.ts';
 import { createFollowing, type Reading } from '../../logs/follow/following.ts';
+import { isSelected, type Origin } from '../../logs/source-names.ts';
 import type { Moment } from '../../logs/types.ts';
 import { after } from '../after.ts';
 import type { Printer } from './logs-printer.ts';
@@ -16,7 +17,7 @@ export type LiveOptions = {
   readonly follow: boolean;
   readonly printer: Printer;
   /** By container: who a source is, the same one for as long as this runs. */
-  readonly sourceOf: (container: string, service: string) => number;
+  readonly sourceOf: (origin: Origin) => number;
   /** One line about the engine. */
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
@@ -134,8 +135,8 @@ function pass(
   };
   const look = (): void => {
     for (const { source, state } of reading.sources) {
-      if (services !== null && !services.includes(source.service)) continue;
-      const number = sourceOf(source.container, source.service);
+      if (!isSelected(source, services)) continue;
+      const number = sourceOf(source);
       numbers[source.index] = number;
       if (!states.has(number)) {
         printer.open(number);

@@ -4,6 +4,7 @@ import { stampText } from '../../logs/archive/archive-format.ts';
 import { harmlessPieces } from '../../logs/harmless.ts';
 import { jsonLine } from '../../logs/json-line.ts';
 import type { Waiting } from '../../logs/merge.ts';
+import { sourceName } from '../../logs/source-names.ts';
 import type { Level } from '../../logs/types.ts';
 import { understand } from '../../logs/understand.ts';
 import { hueOf, serviceHues } from '../../text/service-hues.ts';
@@ -92,17 +93,18 @@ export function jsonFormat(sources: Sources): Format {
 
 function namesOf(sources: Sources, color: boolean): (source: number) => string {
   const names = new Map<number, string>();
-  let counted = 0;
+  let measured: Sources['all'] | null = null;
   let columns = 0;
   return (source) => {
-    if (sources.all.length !== counted) {
-      counted = sources.all.length;
-      columns = Math.max(...sources.all.map(({ service }) => width(service)));
+    if (sources.all !== measured) {
+      measured = sources.all;
+      columns = Math.max(...sources.all.map((one) => width(sourceName(one))));
       names.clear();
     }
     const known = names.get(source);
     if (known !== undefined) return known;
-    const name = sources.get(source)?.service ?? '';
+    const origin = sources.get(source);
+    const name = origin === null ? '' : sourceName(origin);
     const padded = name + ' '.repeat(Math.max(0, columns - width(name)));
     const shown = paint(padded, serviceHues[hueOf(name)], color);
     names.set(source, shown);

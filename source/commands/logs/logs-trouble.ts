@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { Reading } from '../../logs/follow/following.ts';
+import { isSelected } from '../../logs/source-names.ts';
 
 /** What is wrong with the engine or a log, told once, however often it is read anew. */
 export type Trouble = {
@@ -21,7 +22,7 @@ export function createTrouble(say: (line: string) => void, follow: boolean): Tro
 
   /** Something may come yet that does not; what is refused never will. */
   function isStuck({ sources, refuses, trouble }: Reading, services: readonly string[] | null): boolean {
-    const wanted = sources.filter(({ source }) => services?.includes(source.service) ?? true);
+    const wanted = sources.filter(({ source }) => isSelected(source, services));
     if (wanted.length === 0) return trouble !== null;
     return wanted.some(({ source, state }) => state === 'lost' && !refuses(source.index));
   }

@@ -1,6 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { openArchive } from '../../logs/archive/archive-read.ts';
 import { createMatcher } from '../../logs/finder/finder-matcher.ts';
+import { nameReplicas } from '../../logs/source-names.ts';
 import { readArchive } from './logs-archived.ts';
 import { checked, chosen, createSources, type LogsOptions, whenAborted } from './logs-choice.ts';
 import { readLive } from './logs-live.ts';
@@ -77,10 +78,7 @@ export async function logs(options: LogsOptions): Promise<number> {
     const { foreign } = archive;
     if (foreign.length > 0) say(`left out, not of an archive: ${listed(foreign)}`);
     if (archive.sources.length === 0) throw new StackError('precondition', `no logs are archived in ${dir}`);
-    const services = checked(
-      options.services,
-      archive.sources.map(({ service }) => service),
-    );
+    const services = checked(options.services, nameReplicas(archive.sources));
     return readArchive({ ...common, archive, services });
   }
 }

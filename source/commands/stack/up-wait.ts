@@ -1,9 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { plain } from '../../base/format.ts';
+import { byName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { masker } from '../../engine/compose/masker.ts';
+import { isOneOff, withReplicaNames } from '../../engine/replicas.ts';
 import { lastLines, type Run } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
@@ -49,8 +51,8 @@ export async function awaitHealth(options: WaitOptions): Promise<boolean> {
       await sleep(intervalMs, undefined, signal === undefined ? {} : { signal });
       continue;
     }
-    const containers = seen.filter(({ container }) => container.project === project.name);
-    const rows = services.map((service) => rowOf(service, containers));
+    const containers = containersOf(seen, project.name);
+    const rows = services.flatMap((service) => rowsOf(service, containers));
     const good = rows.filter(({ tone }) => tone === 'good').length;
     const { done, lines } = ready === undefined ? { done: good === rows.length, lines: [] } : await ready();
     progress.rows(rows);
@@ -79,10 +81,23 @@ async function listed(engine: WaitOptions['engine']): Promise<readonly Container
   }
 }
 
+/** The containers of a project's services, with replicas named. */
+export const containersOf = (all: readonly ContainerDetails[], project: string): readonly ContainerDetails[] =>
+  withReplicaNames(all.filter(({ container, labels }) => container.project === project && !isOneOff(labels)));
+
+/** One row for each replica of a scaled service, else one for the service. */
+function rowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly Row[] {
+  const replicas = containers.filter(
+    ({ container }) => container.service === service.name && container.replica !== undefined,
+  );
+  if (replicas.length === 0) return [rowOf(service, containers)];
+  return replicas.map((replica) => rowOf(service, [replica])).sort(byName);
+}
+
 /** What is seen of a service: `healthy`, `starting`, `exited (1)`, `missing`. */
 export function rowOf(service: ComposeService, containers: readonly ContainerDetails[]): Row {
   const container = containers.find((each) => each.container.service === service.name)?.container;
-  const name = service.name;
+  const name = container?.replica ?? service.name;
   if (container === undefined) return { name, state: 'missing', tone: 'bad' };
   const { state, health, exitCode } = container;
   if (state === 'exited' || state === 'dead') return { name, state: `${state} (${exitCode ?? '?'})`, tone: 'bad' };
@@ -99,7 +114,7 @@ async function explain(
 ): Promise<void> {
   for (const { name, state } of rows.filter(({ tone }) => tone !== 'good')) {
     stderr.write(`${name}: ${state}\n`);
-    const details = containers.find(({ container }) => container.service === name);
+    const details = containers.find(({ container }) => (container.replica ?? container.service) === name);
     if (details === undefined) continue;
     const log = await cli(['logs', '--tail', '5', details.container.id], { timeoutMs: 5_000 });
     const text = lastLines({ stdout: `${log.stdout}\n${log.stderr}`.trim(), stderr: '' }, 5);

@@ -1,10 +1,13 @@
 import { StackError } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
+import { displayName } from '../../base/replicas.ts';
 import { type Compose, composeOf, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
 import { type ComposeService, profilesOf, servicesOf } from '../../engine/compose/compose-file.ts';
 import { requireProfile } from '../../engine/compose/compose-roster.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
 import { imageStates, removeReplaced } from '../../engine/compose/images.ts';
 import { connectEngine } from '../../engine/connect.ts';
+import { withReplicaNames } from '../../engine/replicas.ts';
 import type { Run } from '../../engine/run.ts';
 import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
 import { twice } from '../../systems/kit/until.ts';
@@ -15,7 +18,7 @@ import { createMover, type Mover, type OpenMeans } from './up-move.ts';
 import { openNeeded } from './up-needed.ts';
 import { build, check, earlyTree, type Prepared } from './up-prepare.ts';
 import { leadElsewhere } from './up-renew.ts';
-import { awaitHealth, type Ready } from './up-wait.ts';
+import { awaitHealth, containersOf, type Ready } from './up-wait.ts';
 
 export type UpOptions = {
   /** null: `full` for our own stack, none for another's compose file. */
@@ -134,9 +137,11 @@ async function bringUp(given: Given): Promise<number> {
   }
   if (!(await awaitHealth(waiting))) return 1;
   if (outdated.length > 0) await removeReplaced(setup.cli, signal);
-  given.stderr.write(
-    `${project.name}${profile === null ? '' : ` (${profile})`} is up: ${services.length} containers\n`,
+  const amount = await countContainers(
+    given,
+    services.map(({ name }) => name),
   );
+  given.stderr.write(`${project.name}${profile === null ? '' : ` (${profile})`} is up: ${amount}\n`);
   return 0;
 }
 
@@ -151,11 +156,11 @@ async function start(
   progress.step('start');
   const names = [...new Set([...services.map(({ name }) => name), ...summoned])];
   // Also those that leave: they may lead.
-  const paused = (await twice(setup.engine.list)).filter(
+  const paused = withReplicaNames(await twice(setup.engine.list)).filter(
     ({ container }) => container.project === project.name && container.state === 'paused',
   );
   if (paused.length > 0) {
-    progress.note(`resuming ${paused.map(({ container }) => container.service).join(', ')}, which were paused`);
+    progress.note(`resuming ${paused.map(({ container }) => displayName(container)).join(', ')}, which were paused`);
     requireSuccess(
       await setup.cli(['unpause', ...paused.map(({ container }) => container.id)], { signal }),
       'resuming',
@@ -172,7 +177,13 @@ async function start(
     signal,
     onDetail: progress.detail,
   });
-  progress.done(`${names.length} containers`);
+  progress.done(await countContainers(given, names));
+}
+
+/** `4 containers`. A scaled service has several, and one that is scaled to zero has none. */
+async function countContainers({ project, setup }: Given, services: readonly string[]): Promise<string> {
+  const containers = containersOf(await twice(setup.engine.list), project.name);
+  return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }
 
 /** Another's compose file may have images to be fetched or built first. */

@@ -1,8 +1,10 @@
 import { toProblem } from '../../base/errors.ts';
+import { finalName } from '../../base/replicas.ts';
 import { serviceAt } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import { entryTracker } from '../entries.ts';
+import { isSelected, nameReplicas } from '../source-names.ts';
 import type { Following, Moment, Sink, Source, SourceState } from '../types.ts';
 import type { First } from './follow.ts';
 import { readingTurns } from './follow-turns.ts';
@@ -41,8 +43,6 @@ export type Reading = Following & {
 const retryMs = [250, 500, 1_000, 2_000];
 const heartbeatMs = 5_000;
 const leastTail = 1_000;
-/** Compose gives a container that is to replace another a name of its own until that is gone: `0a1b2c3d4e5f_paws-redis1-1`. */
-const interimName = /^[0-9a-f]{12}_/;
 
 /** Follows the logs of a stack's containers into one sink, whatever becomes of the containers and of the engine. */
 export function createFollowing(options: FollowingOptions): Reading {
@@ -58,7 +58,9 @@ export function createFollowing(options: FollowingOptions): Reading {
   const done = Promise.withResolvers<void>();
   let session: { readonly engine: Engine; readonly signal: AbortSignal } | null = null;
   let begun = false;
-  let chosen: ReadonlySet<string> | null = null;
+  let chosen: readonly string[] | null = null;
+  /** By index. A source gets a replica's name when its service is scaled up, and keeps it. */
+  let named: readonly Source[] = [];
   let problem: string | null = null;
   let sources: readonly SourceState[] | null = null;
 
@@ -67,7 +69,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     for (const listener of [...listeners]) listener();
   }
 
-  const isChosen = ({ source }: Track): boolean => begun && (chosen === null || chosen.has(source.service));
+  const isChosen = ({ source }: Track): boolean => begun && isSelected(named[source.index] ?? source, chosen);
 
   function first(container: string): First {
     const count = Math.max(1, [...tracks.values()].filter(isChosen).length);
@@ -83,7 +85,7 @@ export function createFollowing(options: FollowingOptions): Reading {
   function takeUp(touched: ReadonlySet<string> | null): void {
     const { containers } = chooseStack([...known.values()], project());
     const found = containers
-      .map(({ details }) => ({ details, name: details.container.name.replace(interimName, '') }))
+      .map(({ details }) => ({ details, name: finalName(details.container.name) }))
       .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     const best = new Map<string, ContainerDetails>();
     for (const { details, name } of found) {
@@ -95,6 +97,7 @@ export function createFollowing(options: FollowingOptions): Reading {
       if (track === undefined) add(name, details);
       else if (touched === null || touched.has(details.container.id)) track.found(details);
     }
+    if (named.length < tracks.size) named = nameReplicas([...tracks.values()].map(({ source }) => source));
     start();
     changed();
   }
@@ -197,7 +200,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     const details = known.get(containerId);
     if (details === undefined) return;
     if (action === 'destroy') known.delete(containerId);
-    const track = trackOf(details.container.name.replace(interimName, ''), containerId);
+    const track = trackOf(finalName(details.container.name), containerId);
     if (track === undefined && comes) takeUp(new Set());
     else if (track !== undefined && (action === 'start' || track.id === containerId)) track.happened(event);
   }
@@ -246,14 +249,14 @@ export function createFollowing(options: FollowingOptions): Reading {
 
   return {
     choose(services) {
-      chosen = services === null ? null : new Set(services);
+      chosen = services;
       if (!begun) void run();
       begun = true;
       start();
       changed();
     },
     get sources() {
-      sources ??= [...tracks.values()].map(({ source, state }) => ({ source, state }));
+      sources ??= [...tracks.values()].map(({ source, state }) => ({ source: named[source.index] ?? source, state }));
       return sources;
     },
     get trouble() {

@@ -1,6 +1,7 @@
 import { uptime } from 'node:os';
 import { StackError } from '../../base/errors.ts';
-import { type System as Name, serviceAt } from '../../base/topology.ts';
+import { displayName } from '../../base/replicas.ts';
+import type { System as Name } from '../../base/topology.ts';
 import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Snapshot, Stranded } from '../../stack/snapshot.ts';
 import type { MemberLog } from '../../systems/kit/sessions.ts';
@@ -41,12 +42,12 @@ export function createHolding() {
   /** Containers of the stack that are no members, and programs of this machine, each with whom it talks to. */
   async function clientsOf({ engine, snapshot, details }: Ground, isMeant: (peer: string) => boolean) {
     const boxes = snapshot.containers.flatMap((box) => {
-      const { id, role, name, network } = box;
+      const { id, role, network } = box;
       const pid = details.find(({ container }) => container.id === id)?.pid ?? null;
       // One without a network of its own has the sockets of all that it shares one with.
       const isClient =
         (role === null || role === 'backend') && pid !== null && !/^(host$|container:)/.test(network ?? '');
-      return isClient ? [{ id, pid, client: serviceAt(box) ?? name }] : [];
+      return isClient ? [{ id, pid, client: displayName(box) }] : [];
     });
     const inside = await Promise.all(
       boxes.map(async (box) => ({ client: box.client, peers: await engine.peers(box).catch(unanswered([])) })),

@@ -1,17 +1,18 @@
 import { networkInterfaces } from 'node:os';
 import { list } from '../../base/format.ts';
 import { hostOf, memberAt } from '../../base/members.ts';
-import { serviceAt } from '../../base/topology.ts';
+import { displayName } from '../../base/replicas.ts';
+import { withReplicaNames } from '../../engine/replicas.ts';
 import type { Access, ContainerDetails } from '../../engine/types.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 
 /** What containers are called, by their addresses. */
 export function containersByAddress(containers: readonly ContainerDetails[]): ReadonlyMap<string, string> {
-  const all = containers.flatMap(({ container, networks }) =>
+  const all = withReplicaNames(containers).flatMap(({ container, networks }) =>
     networks
       .flatMap(({ address, ipv6 }) => [address, ipv6].filter((at) => at != null))
-      .map((at) => ({ at, name: serviceAt(container) ?? container.name })),
+      .map((at) => ({ at, name: displayName(container) })),
   );
   return new Map([...Map.groupBy(all, ({ at }) => at)].map(([at, of]) => [at, list(of.map(({ name }) => name))]));
 }

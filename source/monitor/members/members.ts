@@ -40,6 +40,12 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
     };
   }
 
+  /** `redis` becomes `redis-1` when its service is scaled up, and keeps its readings. */
+  const renamed = ({ system, container }: Member): Entry | undefined =>
+    [...entries.values()].find(
+      ({ access: { member } }) => container !== '' && member.system === system && member.container === container,
+    );
+
   const close = ({ pollers }: Entry): void => {
     for (const poller of pollers.values()) poller.close();
   };
@@ -51,9 +57,10 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
       for (const access of found) {
         const id = idOf(access.member);
         seen.add(id);
-        const before = entries.get(id);
+        const before = entries.get(id) ?? renamed(access.member);
         if (before?.key === JSON.stringify(access)) continue;
         if (before !== undefined) close(before);
+        if (before !== undefined && idOf(before.access.member) !== id) entries.delete(idOf(before.access.member));
         entries.set(id, open(access, before));
       }
       for (const [id, entry] of entries) {

@@ -1,4 +1,5 @@
 import type { ContainerRole } from '../../base/topology.ts';
+import { isOneOff } from '../../engine/replicas.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
 
@@ -53,8 +54,3 @@ function looseGroup(containers: Group['containers']): Group {
 }
 /** Networks that everything is on by default. */
 const shared = new Set(['bridge', 'host', 'none', 'podman', 'default']);
-
-/** Made by `compose run`: somebody's console, not a part of the stack. */
-function isOneOff(labels: Readonly<Record<string, string>>): boolean {
-  return labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
-}

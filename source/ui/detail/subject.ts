@@ -64,7 +64,9 @@ function subjectNamed(view: View, name: string): Subject | null {
     if (member !== undefined) return memberSubject(system, member);
   }
   const { containers } = view.snapshot;
-  const row = containers.find((one) => one.name === name) ?? containers.find((one) => one.service === name);
+  const row =
+    containers.find((one) => one.name === name || one.replica === name) ??
+    containers.find((one) => one.service === name);
   return row === undefined ? null : containerSubject(view, row);
 }
 
@@ -76,7 +78,7 @@ function containerSubject(view: View, row: Row): Subject {
   const member = system === null ? undefined : membersOf(view, system).find((one) => one.container === row.name);
   if (system !== null && member !== undefined) return memberSubject(system, member);
   const namesakes = view.snapshot.containers.filter(({ service }) => service === row.service);
-  const name = row.service !== null && namesakes.length === 1 ? row.service : container;
+  const name = row.replica ?? (row.service !== null && namesakes.length === 1 ? row.service : container);
   return { name, system, member: null, container };
 }
 

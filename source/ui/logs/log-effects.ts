@@ -1,6 +1,7 @@
 import { homedir, tmpdir } from 'node:os';
 import { bytes, count, plural } from '../../base/format.ts';
 import type { Intent } from '../../keys/types.ts';
+import { isSelected } from '../../logs/source-names.ts';
 import { parseMoment } from '../../logs/time-words.ts';
 import type { LineId, Logs } from '../../logs/types.ts';
 import type { View } from '../../monitor/types.ts';
@@ -217,7 +218,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
       const line = shown.log.at(goal);
       const { services } = log;
       const states = logs.following.sources
-        .filter(({ source }) => services === null || services.includes(source.service))
+        .filter(({ source }) => isSelected(source, services))
         .map((source) => source.state);
       // Until then more may come that is older than what there is.
       const done = states.includes('following') && !states.includes('reading');

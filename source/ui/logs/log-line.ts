@@ -1,9 +1,10 @@
 import { harmless } from '../../logs/harmless.ts';
+import { sourceName } from '../../logs/source-names.ts';
 import type { Level, LogBuffer, Source } from '../../logs/types.ts';
 import { columnsIn, within } from '../../text/cells.ts';
 import { hueOf } from '../../text/service-hues.ts';
 import { paintLine, type Span, type Spans, span } from '../../text/spans.ts';
-import { clean, fill, widthOf } from '../../text/text.ts';
+import { clean, cut, fill, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 import type { Painter } from './log-painter.ts';
 import type { Stamps } from './log-stamp.ts';
@@ -19,11 +20,18 @@ export type Gutter = {
   readonly hueOf: (name: string) => Style;
 };
 
+/** A long replica's name is cut before its number, which is all that distinguishes it. */
+function gutterName(source: Source, columns: number): string {
+  const name = clean(sourceName(source));
+  const number = source.replica === undefined ? undefined : /[-_.]\d+$/.exec(name)?.[0];
+  return number === undefined ? name : cut(name.slice(0, -number.length), columns - number.length) + number;
+}
+
 /** The gutter for these sources; its service column is as wide as their names, within reason. */
 export function gutterFor(sources: readonly Source[], stamps: Stamps, columns: number): Gutter {
-  const names = new Map(sources.map((source) => [source.index, clean(source.service)]));
-  const alone = new Set(names.values()).size <= 1;
   const most = columns >= 100 ? 16 : columns >= 76 ? 11 : 9;
+  const names = new Map(sources.map((source) => [source.index, gutterName(source, most)]));
+  const alone = new Set(names.values()).size <= 1;
   const widest = Math.max(0, ...[...names.values()].map(widthOf));
   const service = alone && columns < 100 ? 0 : Math.min(most, widest);
   const blanks = (stamps.columns > 0 ? 1 : 0) + (service > 0 ? 1 : 0);

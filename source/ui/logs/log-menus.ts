@@ -1,3 +1,4 @@
+import { sourceName } from '../../logs/source-names.ts';
 import { type Logs, levels, type SourceState } from '../../logs/types.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { clean, fill } from '../../text/text.ts';
@@ -26,8 +27,7 @@ function servicesMenu(layer: TogglesLayer, logs: Logs, model: Model, room: numbe
   const names = servicesOf(logs);
   const states = new Map<string, SourceState['state']>();
   for (const { source, state } of logs.following.sources) {
-    // Of several containers one that runs speaks for the service.
-    if (state !== 'waiting' || !states.has(source.service)) states.set(source.service, state);
+    states.set(sourceName(source), state);
   }
   const told = (name: string) => {
     const state = states.get(name) ?? 'waiting';
@@ -44,7 +44,7 @@ function servicesMenu(layer: TogglesLayer, logs: Logs, model: Model, room: numbe
 
 /** Services of all sources that are known, by name. */
 export const servicesOf = ({ following }: Logs): readonly string[] =>
-  [...new Set(following.sources.map(({ source }) => source.service))].sort((a, b) =>
+  [...new Set(following.sources.map(({ source }) => sourceName(source)))].sort((a, b) =>
     a.localeCompare(b, 'en', { numeric: true }),
   );
 

@@ -2,6 +2,7 @@ import { accessSync, constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { dirname, extname, isAbsolute, join } from 'node:path';
 import { isoMoment, jsonLine } from '../../logs/json-line.ts';
+import { sourceName } from '../../logs/source-names.ts';
 import type { Level, LineKind, LogBuffer, Moment, Source } from '../../logs/types.ts';
 
 /** Keys wait no longer than this for a file. */
@@ -122,7 +123,7 @@ const newline = Buffer.from('\n');
 
 /** `2026-11-23T21:04:11.123456789Z etcd1 | text`, the text as it was written. */
 function plainOf({ at, cut }: LineCopy, text: Buffer, source: Source | null): Buffer {
-  const before = `${isoMoment(at)} ${source?.service ?? '-'} | `;
+  const before = `${isoMoment(at)} ${source === null ? '-' : sourceName(source)} | `;
   const after = cut > 0 ? Buffer.from(` … ${cut} bytes left out\n`) : newline;
   return Buffer.concat([Buffer.from(before), text, after]);
 }

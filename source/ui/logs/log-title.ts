@@ -1,4 +1,5 @@
 import { count, list, plural } from '../../base/format.ts';
+import { isSelected, sourceName } from '../../logs/source-names.ts';
 import { type Level, type Logs, levels, type SourceState } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
@@ -10,7 +11,7 @@ export type Range = { readonly first: number; readonly last: number; readonly of
 
 /** The names of services that may be followed, once each. */
 const servicesOf = (sources: readonly SourceState[]): readonly string[] => [
-  ...new Set(sources.map(({ source }) => source.service)),
+  ...new Set(sources.map(({ source }) => sourceName(source))),
 ];
 
 /** Title and corner in at most so many columns together: which services, whether it follows, where it is. */
@@ -142,7 +143,7 @@ function streamSpans(services: readonly string[] | null, { following }: Logs): S
 }
 
 const chosenOf = (services: readonly string[] | null, sources: readonly SourceState[]): readonly SourceState[] =>
-  sources.filter(({ source }) => services === null || services.includes(source.service));
+  sources.filter(({ source }) => isSelected(source, services));
 
 /** Why chosen services show no line although others have some. */
 function nothingOf(names: readonly string[], lost: boolean): string {

@@ -1,3 +1,4 @@
+import { isSelected } from '../../logs/source-names.ts';
 import type { LineId, LogBuffer, Logs } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { frameLines, insideOf } from '../../text/box.ts';
@@ -42,9 +43,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
     from: cursorMs ?? model.now,
     exact: cursorMs !== null,
   });
-  const chosen = following.sources.flatMap(({ source }) =>
-    layer.services === null || layer.services.includes(source.service) ? [source] : [],
-  );
+  const chosen = following.sources.flatMap(({ source }) => (isSelected(source, layer.services) ? [source] : []));
   const gutter = gutterFor(chosen, stamps, body.columns);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const painter = painterFor(buffer, finder, { look, theme, columns, rows, shift: look.wrap ? 0 : layer.shift });
@@ -99,7 +98,7 @@ function logWindowOf(layer: LogLayer, context: number, { buffer, finder, followi
   const sources =
     services === null
       ? null
-      : new Set(following.sources.flatMap(({ source }) => (services.includes(source.service) ? [source.index] : [])));
+      : new Set(following.sources.flatMap(({ source }) => (isSelected(source, services) ? [source.index] : [])));
   const search = finder.state;
   const matches = search !== null && search.trouble === null ? (slot: number) => finder.matches(slot) : null;
   return logWindow(buffer, { sources, levels, matches, context: only ? context : null });

@@ -1,5 +1,5 @@
 import type { StackEvent } from '../../base/events.ts';
-import { serviceAt } from '../../base/topology.ts';
+import { displayName } from '../../base/replicas.ts';
 import type { View } from '../../monitor/types.ts';
 import { filterFor } from '../../text/filter.ts';
 import { placeOf, subjectAt } from '../detail/subject.ts';
@@ -22,7 +22,7 @@ export function logSubject(state: UiState, shown: Shown, view: View | null): Log
   const at = place.pane === 'timeline' ? selectedMoment(state, shown, view) : state.past;
   const name = subjectAt(view, place.pane, place.key)?.container;
   const container = view.snapshot.containers.find((row) => keyOf(row) === name);
-  return { services: container === undefined ? null : [serviceAt(container) ?? container.name], at };
+  return { services: container === undefined ? null : [displayName(container)], at };
 }
 
 /** The moment of the event that is selected; null: there is none. */

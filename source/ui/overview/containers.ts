@@ -73,14 +73,16 @@ const inTrouble = (row: ContainerRow): boolean => (row.state === 'running' ? row
 const isDone = ({ role, state, exitCode }: ContainerRow): boolean =>
   role === null && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
 
-/** The Compose service says enough where it is the only one of its name. */
+/** The Compose service says enough where it is the only one of its name. Older recordings have no `replica`. */
 function withNames(rows: readonly ContainerRow[]): readonly Row[] {
   const uses = Map.groupBy(rows, serviceAt);
   return rows.map((row) => {
     const service = serviceAt(row);
     return {
       ...row,
-      shownName: service !== null && uses.get(service)?.length === 1 ? service : row.name || row.id.slice(0, 12),
+      shownName:
+        row.replica ??
+        (service !== null && uses.get(service)?.length === 1 ? service : row.name || row.id.slice(0, 12)),
     };
   });
 }

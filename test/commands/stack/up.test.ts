@@ -100,7 +100,7 @@ test('what is missing is started and awaited', async () => {
   expect(await upWith(its)).toBe(0);
   expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('db: healthy\n');
-  expect(stderr).toMatch(/theirs \(small\) is up: 1 containers\n$/);
+  expect(stderr).toMatch(/theirs \(small\) is up: 1 container\n$/);
 });
 
 test('who is made anew is told, and that the others cannot lead meanwhile', async () => {

@@ -1,0 +1,31 @@
+import { type Container, serviceAt, withoutHost } from './topology.ts';
+
+/** A container as far as its name depends on it. */
+type Named = Pick<Container, 'name' | 'service' | 'replica'>;
+
+/** The name of a container in every output: `api-2` for a replica of a scaled service, else its service, else its own name. */
+export const displayName = (container: Named): string => container.replica ?? serviceAt(container) ?? container.name;
+
+/** Compose calls a replacement `0a1b2c3d4e5f_shop-api-1` until the old container is gone (pkg/compose/convergence.go). */
+export const finalName = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
+
+/**
+ * Returns a function that gives the `replica` field for a container of this stack: nothing where its service has one container.
+ *
+ * The number is read from the container's name, because events, recordings and log archives keep no labels. Compose names replicas
+ * `PROJECT-SERVICE-N`, with underscores in version 1 and in podman-compose, and refuses to scale a service that has a
+ * `container_name` (compose-spec, "container_name"). A Swarm task or a renamed container goes by its own name.
+ */
+export function replicaNamer(stack: readonly Named[]): (container: Named) => Pick<Container, 'replica'> {
+  const services = Map.groupBy(stack, serviceAt);
+  return (container) => {
+    const { service } = container;
+    const name = finalName(container.name);
+    const siblings = services.get(serviceAt(container)) ?? [];
+    if (service === null || siblings.every((other) => finalName(other.name) === name)) return {};
+    const [, stem = '', number] = /^(.*)[-_](\d+)$/.exec(withoutHost(name)) ?? [];
+    const short = serviceAt({ service: `${service}-${number}`, name });
+    // Another service may be called `api-2`.
+    return { replica: short !== null && stem.endsWith(service) && !services.has(short) ? short : name };
+  };
+}

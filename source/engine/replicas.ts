@@ -1,0 +1,17 @@
+import { replicaNamer } from '../base/replicas.ts';
+import type { ContainerDetails } from './types.ts';
+
+/** Made by `compose run`: a console or a job, not a part of the stack. */
+export const isOneOff = (labels: Readonly<Record<string, string>>): boolean =>
+  labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
+
+/** The same containers, of any projects, with `replica` set on those of scaled services. */
+export function withReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
+  const lasting = all.flatMap(({ container, labels }) => (isOneOff(labels) ? [] : [container]));
+  const projects = Map.groupBy(lasting, ({ project }) => project);
+  const namers = new Map([...projects].map(([project, containers]) => [project, replicaNamer(containers)]));
+  return all.map((details) => {
+    const named = namers.get(details.container.project)?.(details.container);
+    return named?.replica === undefined ? details : { ...details, container: { ...details.container, ...named } };
+  });
+}
