@@ -1,12 +1,11 @@
-import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import { type Candidate, hostIn } from './address.ts';
+import { connectUnixSocket } from './listeners/unix-socket.ts';
 import type { Line } from './ssh/line.ts';
 import { readText } from './surroundings.ts';
 
@@ -46,24 +45,10 @@ function toSocket(path: () => Promise<string>, maxFreeSockets: number): Agent {
   return Object.assign(new Agent({ keepAlive: true, maxFreeSockets }), {
     createConnection(_: unknown, done: (error: unknown, socket?: Socket) => void): undefined {
       path()
-        .then(dial)
+        .then(connectUnixSocket)
         .then((socket) => done(null, socket), done);
     },
   });
-}
-
-/** A socket whose backlog is full refuses with EAGAIN (connect(2)), as a forwarder's does; nothing was sent yet. */
-async function dial(path: string): Promise<Socket> {
-  for (let pauseMs = 5; ; pauseMs *= 1.5) {
-    const socket = connect(path);
-    try {
-      await once(socket, 'connect');
-      return socket;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || pauseMs > 1_000) throw error;
-    }
-    await sleep(pauseMs);
-  }
 }
 
 /**

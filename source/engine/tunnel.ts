@@ -1,11 +1,11 @@
-import type { AddressInfo, Server, Socket } from 'node:net';
-import { createServer } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { PassThrough, pipeline } from 'node:stream';
+import { listenPrivately } from './listeners/private-listener.ts';
 import { isNotFound } from './request.ts';
 import type { Engine } from './types.ts';
 
-/** A listener on 127.0.0.1, each of whose connections goes through an exec to a port inside the container. */
+/** A private listener on 127.0.0.1, each of whose connections goes through an exec to a port inside the container. */
 type Tunnel = { readonly port: number } & Listener;
 type Listener = { readonly server: Server; readonly sockets: Set<Socket> };
 
@@ -47,7 +47,7 @@ function close({ server, sockets }: Listener): void {
 }
 
 /** `forget` is called when the container is gone, and the listener with it. */
-function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
+async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
   const sockets = new Set<Socket>();
   // A way goes to whoever waits when it stands. Were it its asker's alone, then on an engine that is slower than the askers'
   // deadline none would ever get through, and their next tries would keep it slow.
@@ -77,12 +77,11 @@ function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel
     close({ server, sockets });
   }
 
-  const server = createServer((socket) => {
+  const { server, port } = await listenPrivately((socket) => {
     sockets.add(socket);
     // Only a socket that is read tells that its other end has given up.
     waiting.set(socket, socket.pipe(new PassThrough()));
     socket.on('close', () => sockets.delete(socket) && waiting.delete(socket));
-    socket.on('error', () => socket.destroy());
     const [ready] = spare;
     if (ready !== undefined && spare.delete(ready)) offer(ready);
     if (dialling >= waiting.size) return;
@@ -94,13 +93,7 @@ function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel
   server.on('close', () => {
     for (const stream of spare) stream.destroy();
   });
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      server.unref();
-      resolve({ port: (server.address() as AddressInfo).port, server, sockets });
-    });
-  });
+  return { port, server, sockets };
 }
 
 function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {

@@ -1,6 +1,4 @@
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,12 +6,13 @@ import { StackError } from '../../base/errors.ts';
 import { sshTarget } from '../address.ts';
 import { type FarSide, farSideIn, lookAround } from './far-side.ts';
 import { controlOf, isUp, type Master, startMaster } from './master.ts';
+import { openRelay } from './relay.ts';
 
 /** The way to an engine by ssh: one login for the whole process, made again by whoever needs it after it was cut. */
 export type Line = {
   /** @throws StackError `no-engine`, `not-permitted` */
   open(mayAsk?: boolean): Promise<Opened>;
-  /** The port on 127.0.0.1 that leads to this address of the far machine; while the line is cut, the one that will. */
+  /** A port on 127.0.0.1, for this process only, that leads to this address of the remote machine. It survives a new login. */
   forward(host: string, port: number): Promise<number>;
 };
 
@@ -22,6 +21,7 @@ type Opened = { readonly master: Master; readonly socket: string; readonly far: 
 
 const lines = new Map<string, Line>();
 const masters = new Map<string, Master>();
+let socketCount = 0;
 const lentVariable = 'PAWS_TOP_SSH_LINES';
 
 export function lineTo(address: string, env: NodeJS.ProcessEnv): Line {
@@ -50,9 +50,12 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
   if (lent !== undefined) masters.set(address, { folder: lent, tether: null });
   /** By `[host]:port` there. */
   const ports = new Map<string, Promise<number>>();
+  /** The Unix socket that ssh forwards to each of those targets. */
+  const paths = new Map<string, string>();
   let opened: Opened | null = null;
   let opening: Promise<Opened> | null = null;
-  let gathered: { readonly targets: string[]; readonly ports: Promise<readonly number[]> } | null = null;
+  let gathered: Promise<void> | null = null;
+  let forwarding: Promise<void> = Promise.resolve();
 
   async function connect(mayAsk: boolean): Promise<Opened> {
     const before = masters.get(address);
@@ -67,23 +70,29 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
     const socket = join(master.folder, `${process.pid}.sock`);
     if (!(await forwarded(master, env, [`${socket}:${there ?? '/var/run/docker.sock'}`]))) throw cut();
     opened = { master, socket, far };
-    // Who has an address from before goes on with it; where one is taken by now, the next survey has others.
-    const known = await Promise.all([...ports].map(async ([target, port]) => spec(await port, target)));
-    if (known.length > 0 && !(await forwarded(master, env, known))) ports.clear();
+    await forwardMissing();
     return opened;
   }
 
-  async function forwardAll(targets: readonly string[]): Promise<readonly number[]> {
-    await sleep(gatherMs);
-    gathered = null;
-    // Between our look and ssh's bind a port can go to somebody else.
-    for (let tries = 0; tries < 3; tries++) {
-      const free = await freePorts(targets.length);
-      const specs = targets.map((target, index) => spec(free[index] ?? 0, target));
-      if (opened === null || !isUp(opened.master) || (await forwarded(opened.master, env, specs))) return free;
-    }
-    for (const target of targets) ports.delete(target);
-    throw cut();
+  function currentPath(target: string): string | null {
+    const path = paths.get(target);
+    return opened !== null && path?.startsWith(opened.master.folder) && isUp(opened.master) ? path : null;
+  }
+
+  /** Forwards every target that the current login does not forward yet. Without a login, the next one does. */
+  function forwardMissing(): Promise<void> {
+    const run = async (): Promise<void> => {
+      if (opened === null || !isUp(opened.master)) return;
+      const { master } = opened;
+      const missing = [...ports.keys()]
+        .filter((target) => currentPath(target) === null)
+        .map((target) => ({ target, path: join(master.folder, `${process.pid}-${socketCount++}`) }));
+      const specs = missing.map(({ target, path }) => `${path}:${target}`);
+      if (specs.length > 0 && !(await forwarded(master, env, specs))) throw cut();
+      for (const { target, path } of missing) paths.set(target, path);
+    };
+    forwarding = forwarding.then(run, run);
+    return forwarding;
   }
 
   return {
@@ -99,21 +108,23 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
       );
       return opening;
     },
-    forward(host, port) {
+    async forward(host, port) {
       const target = `[${host}]:${port}`;
-      const known = ports.get(target);
-      if (known !== undefined) return known;
-      const targets = gathered?.targets ?? [];
-      gathered ??= { targets, ports: forwardAll(targets) };
-      const index = targets.push(target) - 1;
-      const own = gathered.ports.then((all) => all[index] ?? 0);
-      ports.set(target, own);
-      return own;
+      const local = ports.get(target) ?? openRelay(() => currentPath(target));
+      ports.set(target, local);
+      local.catch(() => ports.delete(target));
+      if (currentPath(target) === null) {
+        gathered ??= sleep(gatherMs).then(() => {
+          gathered = null;
+          return forwardMissing();
+        });
+        await gathered;
+      }
+      return local;
     },
   };
 }
 
-const spec = (port: number, target: string): string => `127.0.0.1:${port}:${target}`;
 const cut = (): StackError => new StackError('no-engine', 'ssh forwards nothing: the line was cut');
 
 const forwarded = async (master: Master, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
@@ -128,12 +139,4 @@ function through(master: Master, env: NodeJS.ProcessEnv, argv: readonly string[]
     );
     child.stdin?.on('error', () => {}).end(input); // it has ended unread, which its exit tells
   });
-}
-
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
 }

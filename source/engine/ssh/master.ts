@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync } from 'node:fs';
+import { existsSync, lstatSync, mkdtempSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +18,9 @@ export type Master = {
 };
 
 export const controlOf = ({ folder }: Master): string => join(folder, 'control');
-export const isUp = (master: Master): boolean => existsSync(controlOf(master));
+/** The directory is removed when ssh exits; one of the same name that another user has created since does not count. */
+export const isUp = (master: Master): boolean =>
+  existsSync(controlOf(master)) && lstatSync(master.folder, { throwIfNoEntry: false })?.uid === process.getuid?.();
 
 /**
  * ssh outlives whoever started it, so a shell ends it when the pipe from us closes, as it does after `kill -9` too. Ctrl+C and a

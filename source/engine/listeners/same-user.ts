@@ -1,0 +1,25 @@
+import { execFile } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { connectionsIn, socketsOf } from '../processes.ts';
+
+/** Whether a program of our user holds the other end of a connection accepted on 127.0.0.1; false if that cannot be established. */
+export async function isSameUser(accepted: Socket, platform = process.platform): Promise<boolean> {
+  const { localPort, remoteAddress, remotePort } = accepted;
+  const uid = process.getuid?.();
+  if (uid === undefined || remoteAddress !== '127.0.0.1') return false;
+  const listener = `127.0.0.1:${localPort}`;
+  if (platform !== 'linux')
+    return (await listOpenFiles(uid, listener)).includes(`n127.0.0.1:${remotePort}->${listener}`);
+  const ends = connectionsIn(await socketsOf({ id: '', pid: process.pid }, null)).filter(
+    ({ port, peer }) => port === remotePort && peer === listener,
+  );
+  return ends.length > 0 && ends.every((end) => end.uid === uid);
+}
+
+/** macOS has no /proc, but ships lsof. With `-Fn` it prints `nLOCAL->REMOTE` for each connection (lsof(8)). */
+const listOpenFiles = (uid: number, address: string): Promise<readonly string[]> =>
+  new Promise((resolve) => {
+    const args = ['-nP', '-Fn', '-a', '-u', String(uid), `-iTCP@${address}`];
+    // It also exits with 1 when nothing matches.
+    execFile('lsof', args, { timeout: 5_000 }, (_, output) => resolve(output.split('\n')));
+  });

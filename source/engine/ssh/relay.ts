@@ -1,0 +1,30 @@
+import type { Socket } from 'node:net';
+import { listenPrivately } from '../listeners/private-listener.ts';
+import { connectUnixSocket } from '../listeners/unix-socket.ts';
+
+/**
+ * A private port that leads to the Unix socket at `currentPath()`. ssh cannot restrict a forwarded TCP port to one user, but its
+ * Unix sockets lie in a directory that only we can enter. While there is no socket (null), connections are closed.
+ */
+export async function openRelay(currentPath: () => string | null): Promise<number> {
+  const { port } = await listenPrivately((client) => {
+    const path = currentPath();
+    if (path === null) return void client.destroy();
+    connectUnixSocket(path).then(
+      (server) => {
+        if (client.destroyed) return void server.destroy();
+        pass(client, server);
+        pass(server, client);
+      },
+      () => client.destroy(), // ssh has exited
+    );
+  });
+  return port;
+}
+
+/** What `from` has sent is still delivered after it closes. Only the client's own socket keeps the process alive. */
+function pass(from: Socket, to: Socket): void {
+  from.on('error', () => from.destroy());
+  from.on('close', () => to.destroySoon());
+  from.unref().pipe(to);
+}
