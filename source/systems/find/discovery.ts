@@ -1,3 +1,4 @@
+import { displayName, replicaNamer } from '../../base/replicas.ts';
 import {
   byName,
   type Container,
@@ -47,14 +48,14 @@ export async function discover(
 ): Promise<Discovered> {
   forgetConfigs(engine, details);
   const group = withoutReplaced(chooseStack(details, project));
-  const nameOf = namesIn(group);
+  const replicaOf = replicaNamer(group.containers.map(({ details }) => details.container));
   const members: Member[] = [];
   const found: { readonly details: ContainerDetails; readonly access: Access }[] = [];
   const places = new Map<string, Found>();
   const networkOf = networksOf(details);
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
-      const alone = nameOf(details.container);
+      const alone = displayName({ ...details.container, ...replicaOf(details.container) });
       const called = role === main ? alone : `${alone}-${role}`;
       const reached = await reach(engine, networkOf(details), {
         system: role,
@@ -81,7 +82,11 @@ export async function discover(
       stack: group.name,
       profile: roster?.profile ?? null,
       containers: [
-        ...group.containers.map(({ details: { container }, role }) => ({ ...container, role })),
+        ...group.containers.map(({ details: { container }, role }) => ({
+          ...container,
+          ...replicaOf(container),
+          role,
+        })),
         ...missing.containers,
       ].sort(byName),
       members: named,
@@ -163,15 +168,6 @@ function withoutReplaced({ name, containers }: Group): Group {
     if (other === undefined || age(entry) > age(other)) places.set(place, entry);
   }
   return { name, containers: [...places.values()] };
-}
-
-/** By its service where one container stands for that; scaled ones by their own names. */
-function namesIn({ containers }: Group): (container: ContainerDetails['container']) => string {
-  const services = Map.groupBy(containers, ({ details }) => serviceAt(details.container));
-  return (container) => {
-    const service = serviceAt(container);
-    return service !== null && services.get(service)?.length === 1 ? service : container.name;
-  };
 }
 
 /** Services of the roster that no container stands for. */
