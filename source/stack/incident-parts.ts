@@ -1,4 +1,5 @@
 import type { StackEvent } from '../base/events.ts';
+import { withOutageDated } from './incident-outage.ts';
 import type { Sign } from './incident-signs.ts';
 import type { Incident } from './incidents.ts';
 import { isServed } from './parts.ts';
@@ -7,10 +8,6 @@ import { isServed } from './parts.ts';
 export const reachMs = 5_000;
 /** What comes so long after the first sign may still be what began it: a container that is stopped takes its time, ms. */
 const lateCauseMs = 10_000;
-/** An outage that begins so long after the cause began with it: a partition is noticed when a lease is over, ms. */
-const outageReachMs = 30_000;
-/** The same for a write that failed: the one before it, a second earlier, was acknowledged. */
-const provenReachMs = 2_000;
 /** Own trouble that is told so soon after is why, and not the system that seemed to drag this one along, ms. */
 const ownCauseMs = 2_000;
 
@@ -18,7 +15,13 @@ const mostEvents = 500;
 const mostMembers = 50;
 
 /** An incident with one more of its events. `floor`: nothing of it is older, epoch ms. */
-export function absorbed(incident: Incident, event: StackEvent, sign: Sign, floor: number): Incident {
+export function absorbed(
+  incident: Incident,
+  event: StackEvent,
+  sign: Sign,
+  floor: number,
+  log: readonly StackEvent[],
+): Incident {
   const began = beganAt(incident, event, sign, floor);
   const noted = {
     ...moved(incident, began),
@@ -28,7 +31,9 @@ export function absorbed(incident: Incident, event: StackEvent, sign: Sign, floo
     ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
   };
   const caused = sign.cause && isBetter(incident, event, began < incident.from) ? causeOf(event) : noted.cause;
-  return taken(marked({ ...noted, cause: caused }, event.at, sign), event.at, sign);
+  const next = taken(marked({ ...noted, cause: caused }, event.at, sign), event.at, sign);
+  const mayDateOutage = sign.cause || sign.detected || sign.taken === false;
+  return mayDateOutage && incident.events.length < mostEvents ? withOutageDated(next, log) : next;
 }
 
 /** An incident that ends. What takes writes and never stopped doing so was writable throughout. */
@@ -65,9 +70,7 @@ function moved(incident: Incident, from: number): Incident {
     writableMs: later(writableMs),
     redundantMs: later(redundantMs),
   };
-  // Whose writes stopped with the first sign, stopped with this one.
-  const outageSince = incident.outageSince === incident.from ? from : incident.outageSince;
-  return { ...incident, from, phases, outageSince };
+  return { ...incident, from, phases };
 }
 
 function isBetter({ cause, from }: Incident, { at }: StackEvent, earlier: boolean): boolean {
@@ -97,10 +100,7 @@ function taken(incident: Incident, at: number, sign: Sign): Incident {
   }
   // Agreed to be down is the old master, of whom another may have taken over already.
   if (outageSince !== null || (sign.detected && outageMs > 0)) return incident;
-  // Who is dragged along may go on for a while, as Patroni does without etcd.
-  const isOwn = incident.cause !== null && incident.cause.system === undefined;
-  const first = outageMs === 0 && isOwn && at - from <= (sign.proof ? provenReachMs : outageReachMs);
-  return { ...incident, outageSince: first ? from : Math.max(from, at) };
+  return { ...incident, outageSince: Math.max(from, at) };
 }
 
 function backAt(incident: Incident, since: number, at: number): Incident {

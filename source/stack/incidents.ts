@@ -64,11 +64,11 @@ export function incidentsAfter(
   if (sign.level === null) {
     if (current === undefined) return incidents;
     const floor = floorOf(incidents, current.system, event);
-    return replaced(incidents, index, absorbed(current, event, sign, floor));
+    return replaced(incidents, index, absorbed(current, event, sign, floor, log));
   }
   if (sign.level === 'ok') {
     if (current === undefined || !current.open.includes(sign.part)) return incidents;
-    const noted = absorbed(current, event, sign, event.at);
+    const noted = absorbed(current, event, sign, event.at, log);
     const open = current.open.filter((part) => part !== sign.part);
     return replaced(incidents, index, open.length > 0 ? { ...noted, open } : closed({ ...noted, open }, event.at));
   }
@@ -80,7 +80,7 @@ export function incidentsAfter(
   const isOthers = current !== undefined && current.system !== sign.part && !current.open.includes(sign.part);
   const own = isOthers && hasCause(incidents, event, sign.part, log);
   if (current === undefined || own) return opened(incidents, event, sign.part, log);
-  const noted = absorbed(current, event, sign, event.at);
+  const noted = absorbed(current, event, sign, event.at, log);
   const open = [...new Set([...current.open, sign.part])];
   return replaced(incidents, index, dragged({ ...noted, open }, incidents));
 }
@@ -141,8 +141,8 @@ function opened(
     open: [part],
     events: [],
   };
-  for (const one of signs) incident = absorbed(incident, one.event, one.sign, floor);
-  incident = absorbed(incident, event, signOf(event), floor);
+  for (const one of signs) incident = absorbed(incident, one.event, one.sign, floor, log);
+  incident = absorbed(incident, event, signOf(event), floor, log);
   return replaced(incidents, -1, dragged(planned(incident, event, log), incidents));
 }
 

@@ -214,6 +214,46 @@ describe('several at once', () => {
   });
 });
 
+describe('the start of an outage', () => {
+  const state = (subject: string, value: string, at: number): Partial<StackEvent> & { readonly at: number } => ({
+    at,
+    source: 'docker',
+    system: 'patroni',
+    subject,
+    fact: { topic: `container.${subject}`, value },
+    ...(value === 'running' ? { level: 'good' } : { level: 'bad', mark: 'cause' }),
+  });
+  const planned = { source: 'paws-top', system: 'patroni', subject: 'patroni1', mark: 'cause' } as const;
+  const replicaKilled = state('patroni3', 'exited 137', 10);
+  const leaderKilled = state('patroni1', 'exited 137', 29.9);
+
+  test.each([
+    ['a replica was killed earlier', [replicaKilled], [], 30],
+    ['a replica, then the leader was killed', [replicaKilled, leaderKilled], [], 29.9],
+    ['the kill of the leader is reported late', [replicaKilled], [{ ...leaderKilled, seenAt: 30.2 }], 29.9],
+    ['the leader is still paused', [replicaKilled, state('patroni1', 'paused', 15)], [], 15],
+    [
+      'the leader was resumed',
+      [replicaKilled, state('patroni1', 'paused', 12), state('patroni1', 'running', 13)],
+      [],
+      30,
+    ],
+    ['a drill cut the leader off', [replicaKilled, { ...planned, at: 12, by: 'drill partition' }], [], 12],
+    ['a backup of the leader is running', [{ ...planned, at: 10, by: 'action back up patroni1' }], [], 30],
+  ] as const)('when %s', (_, before, after, startS) => {
+    const log = logOf(
+      ...before.slice(0, 1),
+      verdict('patroni', 'degraded', 10.1),
+      ...before.slice(1),
+      fact('patroni', 'patroni.writable', 'no', 30),
+      ...after,
+      { at: 34, source: 'patroni', subject: 'patroni1', level: 'bad', text: 'leader key gone', mark: 'detected' },
+      fact('patroni', 'patroni.writable', 'yes', 35),
+    );
+    expect(incidentsOf(log)).toMatchObject([{ from: 10_000, outageMs: 35_000 - startS * 1_000 }]);
+  });
+});
+
 describe('what is planned', () => {
   const asked = { at: 10, source: 'paws-top', subject: null, level: 'warning', mark: 'cause' } as const;
 

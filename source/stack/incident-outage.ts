@@ -1,0 +1,59 @@
+import type { StackEvent } from '../base/events.ts';
+import { type Sign, signOf } from './incident-signs.ts';
+import type { Incident } from './incidents.ts';
+
+/** Polls notice an outage within this time: one interval and one timeout, and a margin. ms */
+const pollReachMs = 3_000;
+/** The heartbeat had a write acknowledged a second before the one that failed. ms */
+const heartbeatReachMs = 2_000;
+/** A leader that is cut off or frozen may be noticed only when its lease has expired. ms */
+const leaseReachMs = 30_000;
+
+/**
+ * Dates the current outage of an incident. It counts from when it was seen, unless a cause explains it: a fault that still
+ * silences the lost leader, or else the last cause just before. Faults of other members do not move it. `log`: newest last.
+ */
+export function withOutageDated(incident: Incident, log: readonly StackEvent[]): Incident {
+  if (incident.outageSince === null) return incident;
+  const events = eventsOf(incident, log);
+  const signs = events.map(signOf);
+  // Once a write has failed, only a write ends an outage.
+  const proven = signs.findIndex(({ proof, taken }) => proof && taken === false);
+  const resumed = signs.findLastIndex(({ proof, taken }, index) => taken && (proof || proven < 0 || index < proven));
+  // Sentinels may declare the old master down after its successor has taken over.
+  const isEcho = ({ detected }: Sign): boolean => detected && incident.outageMs !== 0;
+  const seen = events[signs.findIndex((sign, index) => index > resumed && sign.taken === false && !isEcho(sign))];
+  // An event from the future means that the clock was put back since.
+  if (seen === undefined || seen.seenAt > (events.at(-1)?.seenAt ?? 0)) return incident;
+  const floor = Math.max(incident.from, events[resumed]?.at ?? 0);
+  const causes = events.filter(({ mark, at }) => mark === 'cause' && at >= floor && at <= seen.at);
+  const within = (ms: number) => causes.filter(({ at }) => seen.at - at <= ms);
+  const { proof } = signOf(seen);
+  const leader = proof ? null : lostLeader(events.slice(resumed + 1));
+  const silencing = within(leaseReachMs).filter((cause) => cause.subject === leader && isInEffect(cause, events, seen));
+  const recent = within(proof ? heartbeatReachMs : pollReachMs);
+  if (leader !== null && silencing.length > 0) return { ...incident, outageSince: Math.min(...timesOf(silencing)) };
+  return { ...incident, outageSince: Math.max(floor, ...timesOf(recent.length > 0 ? recent : [seen])) };
+}
+
+const timesOf = (events: readonly StackEvent[]): readonly number[] => events.map(({ at }) => at);
+
+function eventsOf({ events }: Incident, log: readonly StackEvent[]): readonly StackEvent[] {
+  const ids = new Set(events);
+  const first = Math.min(...events);
+  return log.slice(log.findLastIndex(({ id }) => id < first) + 1).filter(({ id }) => ids.has(id));
+}
+
+/** The member whose loss the system has detected, by an expired leader key or by the Sentinels' vote. */
+const lostLeader = (events: readonly StackEvent[]): string | null =>
+  events.findLast((event) => signOf(event).detected && !signOf(event).elected)?.subject ?? null;
+
+/** Whether the cause is a lasting fault (not a restart, not a planned action) that was not undone before the outage was seen. */
+function isInEffect(cause: StackEvent, events: readonly StackEvent[], seen: StackEvent): boolean {
+  const { source, by, fact, subject, at } = cause;
+  if (source === 'paws-top') return by?.startsWith('action') !== true;
+  if (fact === null || fact.value === 'running') return false;
+  return !events.some(
+    (later) => later.subject === subject && later.level === 'good' && later.at > at && later.at < seen.at,
+  );
+}
