@@ -37,7 +37,10 @@ export async function saidOf(containers: readonly ContainerDetails[]): Promise<P
 }
 
 /** Of the same project alone: others have a `db`, too. */
-const saidAs = ({ path, services }: ProjectFile, { container, labels }: ContainerDetails): SaidService | undefined =>
+export const saidAs = (
+  { path, services }: ProjectFile,
+  { container, labels }: ContainerDetails,
+): SaidService | undefined =>
   labels[folderLabel] === dirname(path) || path === process.env[chosen.hostsFile]
     ? (services[container.service ?? ''] ?? services[container.name])
     : undefined;
