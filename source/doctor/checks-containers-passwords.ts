@@ -1,7 +1,7 @@
 import type { ContainerDetails } from '../engine/types.ts';
 import type { Ailment } from '../systems/kit/check.ts';
 
-const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH)$/;
+const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;
 /** Files that hold a secret, and switches that are none. */
 const noSecret = /(_FILE|_PATH|_COMMAND|_MODE|_ENABLED)$|^PWD$|^OLDPWD$/;
 const open = /^(POSTGRES_HOST_AUTH_METHOD)=trust$|^(ALLOW_EMPTY_PASSWORD|ALLOW_NONE_AUTHENTICATION)=(?:yes|true|1)$/i;
@@ -19,7 +19,7 @@ export function defaultPasswords({ container, env, argv }: ContainerDetails): re
   const names = [
     ...Object.entries(env).flatMap(([key, value]) => (isGuessed(key, value) ? [key] : [])),
     ...argv.flatMap((word, index) => {
-      const option = /^--(requirepass|masterauth|password)(?:=(.*))?$/.exec(word);
+      const option = /^--(requirepass|masterauth|primaryauth|password)(?:=(.*))?$/.exec(word);
       return option !== null && isCommon(option[2] ?? argv[index + 1] ?? '') ? [`--${option[1]}`] : [];
     }),
   ];
