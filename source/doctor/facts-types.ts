@@ -1,3 +1,4 @@
+import type { SslMode } from '../base/ssl-modes.ts';
 import type { System } from '../base/topology.ts';
 import type { ComposeFile } from '../engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../engine/types.ts';
@@ -22,8 +23,21 @@ export type DoctorFacts = {
   } | null;
   /** Last lines of containers that restart, or died; by container name, oldest first; null: they could not be read. */
   readonly lastLines: Readonly<Record<string, readonly string[] | null>>;
+  /** Left out where the members are not known. */
+  readonly unverified?: readonly UnverifiedConnection[];
   readonly unread: readonly string[];
 } & Examined;
+
+/** A connection to a member that leaves this machine without verifying the server. */
+export type UnverifiedConnection = {
+  readonly member: string;
+  /** `db1`, `PostgreSQL of db1`. */
+  readonly target: string;
+  readonly address: string;
+  /** null: none is set. */
+  readonly mode: SslMode | null;
+  readonly hasPassword: boolean;
+};
 
 type ExaminedOf<S> = S extends { readonly examined: infer One } ? One : never;
 

@@ -10,7 +10,7 @@ import { openLog } from './logs.ts';
 import { listeners, peersIn, processColumns, processesBelow, socketsOf, toProcesses } from './processes.ts';
 import { getBytes, getJson, getStream, isNotFound, withDeadline } from './request.ts';
 import { measureSkew } from './skew.ts';
-import { firstEntry } from './tar.ts';
+import { firstEntry, namesInFolder } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
 import type { ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
 import { hasCgroup2, unmeasured, usageSampler } from './usage.ts';
@@ -149,6 +149,18 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
     throw new StackError('rejected', `${path} in the container is a loop of links`);
   }
 
+  async function listFolder(id: string, path: string): Promise<readonly string[]> {
+    // The trailing slash follows a link to the folder.
+    const query = { path: path.replace(/\/*$/, '/') };
+    const archive = await getBytes(
+      docker,
+      { what: 'list folder', path: `/containers/${id}/archive`, query, deadlineMs },
+      fileLimit,
+    );
+    if (archive.length >= fileLimit) throw new StackError('rejected', `${path} in the container is larger than 1 MiB`);
+    return namesInFolder(archive);
+  }
+
   const control = dockerControl(docker);
   const engine: Engine = {
     ...connection,
@@ -178,6 +190,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
     listening: async (container) => listeners(await socketsOf(container, local ? null : control.command)),
     peers: async (container) => peersIn(await socketsOf(container, local ? null : control.command)),
     readFile,
+    listFolder,
     logs,
     usage: () => {
       if (local && rootless && !hasCgroup2()) return unmeasured;

@@ -10,19 +10,29 @@ const block = 512;
  * over). null when there is none. The content may be cut when the archive is.
  */
 export function firstEntry(archive: Buffer): TarEntry | null {
-  let at = 0;
-  while (at + block <= archive.length) {
-    const header = archive.subarray(at, at + block);
-    if (header[0] === 0) return null; // the end is a block of zeros
-    const size = Number.parseInt(text(header, 124, 12).trim() || '0', 8);
-    const type = String.fromCharCode(header[156] ?? 0);
+  for (const { header, type, size, at } of headersOf(archive)) {
     if (type === '2') return { kind: 'link', target: text(header, 157, 100) };
-    if (type === '0' || type === '\0') {
-      return { kind: 'file', content: archive.subarray(at + block, at + block + size), size };
-    }
-    at += block + Math.ceil(size / block) * block;
+    if (type === '0' || type === '\0') return { kind: 'file', content: archive.subarray(at, at + size), size };
   }
   return null;
+}
+
+/** The files and links directly inside the folder that was archived. */
+export const namesInFolder = (archive: Buffer): readonly string[] =>
+  [...headersOf(archive)].flatMap(({ header, type }) =>
+    ['0', '\0', '1', '2'].includes(type) ? (/^[^/]+\/([^/]+)$/.exec(text(header, 0, 100))?.[1] ?? []) : [],
+  );
+
+/** `at`: where the entry's content begins. */
+function* headersOf(archive: Buffer): Generator<{ header: Buffer; type: string; size: number; at: number }> {
+  let at = 0;
+  // The end is a block of zeros.
+  while (at + block <= archive.length && archive[at] !== 0) {
+    const header = archive.subarray(at, at + block);
+    const size = Number.parseInt(text(header, 124, 12).trim() || '0', 8);
+    yield { header, type: String.fromCharCode(header[156] ?? 0), size, at: at + block };
+    at += block + Math.ceil(size / block) * block;
+  }
 }
 
 function text(header: Buffer, from: number, length: number): string {

@@ -1,6 +1,7 @@
 import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { Problem } from '../base/errors.ts';
+import type { SslMode } from '../base/ssl-modes.ts';
 import type { Container, Member, Topology, Via } from '../base/topology.ts';
 import type { UsageClaim } from '../base/usage.ts';
 import type { EngineMachine } from './machine.ts';
@@ -74,6 +75,17 @@ export type Endpoint = {
   readonly port: number;
   /** For `ssh`: where it leads on the far machine. */
   readonly there?: Endpoint;
+  /** Absent: TLS is used where the member has it, and is not verified. */
+  readonly ssl?: SslPolicy;
+};
+
+/** How connections to an endpoint are secured. */
+export type SslPolicy = {
+  readonly mode: SslMode;
+  /** The PEM texts of the trusted CAs, or `system`. Absent: certificates are not verified. Empty: none is accepted. */
+  readonly ca?: readonly string[];
+  /** With `verify-full`, the certificate must be for one of these. */
+  readonly hostNames: readonly string[];
 };
 
 export type Credentials = { readonly username: string | null; readonly password: string | null };
@@ -272,6 +284,8 @@ export type Engine = {
   peers(container: { readonly id: string; readonly pid: number | null }): Promise<readonly string[]>;
   /** A file's text from the container, at most 1 MiB. */
   readFile(id: string, path: string): Promise<string>;
+  /** The names in a folder of the container, running or not. Throws StackError `rejected` where it is missing or too large. */
+  listFolder?(id: string, path: string): Promise<readonly string[]>;
   /** What a container wrote, running or not. `signal` ends the stream. Throws StackError, `rejected` where it can't be read. */
   logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream>;
   usage(): UsageSampler;

@@ -125,6 +125,7 @@ function joined(hosts: readonly Host[]): Engine {
     listening: async (container) => (await ownerNow(container.id)).listening(container),
     peers: async (container) => (await ownerNow(container.id)).peers(container),
     readFile: async (id, path) => (await ownerNow(id)).readFile(id, path),
+    listFolder: async (id, path) => (await (await ownerNow(id)).listFolder?.(id, path)) ?? [],
     logs: async (id, ...rest) => (await owner(id)).logs(id, ...rest),
     usage: () => usageOn(hosts),
     control: controlBy(owner),

@@ -1,9 +1,14 @@
 import { option } from '../find/command.ts';
-import { absolute, firstOf, parseYaml, textAt } from '../find/config.ts';
+import { absolute, firstOf, type MemberConfig, parseYaml, textAt } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import { portOf } from '../find/ports.ts';
 
 const asksForCertificate = (word: string): boolean => /^--?client-cert-auth(=true)?$/.test(word);
+
+const tlsSetting = ({ args, env, file }: MemberConfig, name: string): string | null =>
+  option(args, name) ??
+  env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ??
+  textAt(file, 'client-transport-security', name);
 
 export const etcdFinding: Finding = {
   runs: ({ program }) => program === 'etcd',
@@ -24,17 +29,24 @@ export const etcdFinding: Finding = {
     return [name, ...advertised.split(',').map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
   port: 2379,
-  certificates({ args, env, file }) {
-    const at = (name: string) =>
-      option(args, name) ??
-      env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ??
-      textAt(file, 'client-transport-security', name);
+  certificates(config) {
+    const { args } = config;
+    const at = (name: string) => tlsSetting(config, name);
     // An authority alone makes it ask for them as well (client/pkg/transport/listener.go, ServerConfig).
     const isAsked =
       at('trusted-ca-file') !== null ||
       args.some(asksForCertificate) ||
       at('client-cert-auth')?.toLowerCase() === 'true';
     return { own: isAsked ? { cert: at('cert-file'), key: at('key-file') } : null, postgres: null };
+  },
+  async serverFiles(config) {
+    const cert = tlsSetting(config, 'cert-file');
+    return {
+      own:
+        cert === null
+          ? null
+          : { cert, clientCa: tlsSetting(config, 'trusted-ca-file') ?? config.env.ETCDCTL_CACERT ?? null },
+    };
   },
   door({ args, env, file }) {
     const listen =
@@ -46,7 +58,9 @@ export const etcdFinding: Finding = {
     const joined = rest.length > 0 ? rest.join(':') : null;
     const password = env.ETCD_ROOT_PASSWORD ?? joined ?? env.ETCDCTL_PASSWORD ?? null;
     const credentials = password === null ? nobody : { username: name || 'root', password };
-    return { port: portOf(url), tls: url.startsWith('https:'), credentials };
+    const tls = url.startsWith('https:');
+    const tlsPort = tls ? null : portOf(urls.find((text) => text.startsWith('https:')));
+    return { port: portOf(url), tls, ...(tlsPort === null ? {} : { tlsPort }), credentials };
   },
   // It asks nobody for a certificate or a password unless it was told to; the last is how Bitnami's image is.
   trusts: ({ argv, env }) =>

@@ -27,6 +27,13 @@ export type Finding = {
   readonly port: number;
   /** Where the certificates lie that it, and its Postgres, would take from a client; null: none is asked for. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;
+  /** The certificates of its own port and of its PostgreSQL; null: TLS is off there. */
+  serverFiles?(
+    config: MemberConfig,
+    read: ReadFile,
+  ): Promise<Readonly<Partial<Record<'own' | 'postgres', ServerFiles | null>>>>;
+  /** Its own port speaks PostgreSQL's protocol, in which the server says whether it has TLS. */
+  readonly speaksPostgres?: true;
   /** Where and how it is asked; null: it lets nobody in. */
   door(config: MemberConfig): Door | null;
   /** Whether whoever reaches it may do anything; left out: not known. */
@@ -41,6 +48,16 @@ export type Finding = {
 
 /** `key`: null: in the same file. */
 export type CertificateFiles = { readonly cert: string | null; readonly key: string | null };
+
+/** Paths in the container. */
+export type ServerFiles = {
+  /** The certificate that the server presents. */
+  readonly cert: string | null;
+  /** The CA with which the server verifies its clients. It may have signed the server's certificate too. */
+  readonly clientCa: string | null;
+  /** The CA with which the member's own tools verify this server. */
+  readonly serverCa?: string | null;
+};
 
 export type Named = {
   /** Which nobody else of its system has. */
@@ -58,6 +75,8 @@ export type Door = {
   /** Inside the container; null: as usual. */
   readonly port: number | null;
   readonly tls: boolean;
+  /** Where it has TLS beside a plaintext `port`; used when sslmode requires TLS. */
+  readonly tlsPort?: number;
   /** A password may be known that the member does not ask for; a probe that is told so should go on without one. */
   readonly credentials: Credentials;
   /** Of what is asked by HTTP: the page; left out: the system knows it. */

@@ -48,9 +48,35 @@ export const withoutPassword = (subject: string, cause?: unknown): StackError =>
 /** Socket errors to their kind by code; what is already a StackError passes; the rest is `internal`. */
 export function socketFailure(subject: string, error: unknown): StackError {
   if (error instanceof StackError) return error;
+  const rejected = tlsFailure(subject, error);
+  if (rejected !== null) return rejected;
   const kind = kindOfCode[codeOf(error)] ?? (isTls(error) ? 'garbage' : 'internal');
   const detail = kind === 'internal' || kind === 'unreachable' ? messageOf(error) : '';
-  return failure(kind, subject, error, detail);
+  return failure(kind, subject, error, /wrong version number/.test(messageOf(error)) ? notTls : detail);
+}
+
+const notTls = 'not TLS; turn on TLS at the server, or set "tls: false" for it and leave out --sslmode';
+/** The code of the error that a PostgreSQL server without TLS causes where sslmode requires it. */
+export const tlsNotOffered = 'TLS_NOT_OFFERED';
+
+/** By Node's code (its manual, "X509 certificate error codes"); the first match counts. */
+const tlsHints: readonly (readonly [RegExp, string])[] = [
+  [/^TLS_NOT_OFFERED$/, 'turn on TLS at the server, or set sslmode to prefer for it'],
+  [/^ERR_TLS_CERT_ALTNAME/, 'use a name that the certificate has, or set sslmode to verify-ca'],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/, "renew the certificate, or correct this machine's clock"],
+  [
+    /^(UNABLE_TO_|CERT_|DEPTH_ZERO_|SELF_SIGNED_|ERROR_IN_CERT_|INVALID_(CA|PURPOSE)$|PATH_LENGTH_|UNSPECIFIED$)/,
+    'check that this is the right server, and set sslrootcert to the CA that signed its certificate',
+  ],
+];
+
+/** A server that did not pass the checks that sslmode asks for; null: another error. */
+export function tlsFailure(subject: string, error: unknown): StackError | null {
+  const hint = tlsHints.find(([codes]) => codes.test(codeOf(error)))?.[1];
+  if (hint === undefined) return null;
+  // Node appends advice on its own flags after a semicolon.
+  const reason = oneLine(messageOf(error).split(';', 1)[0] ?? '');
+  return new StackError('precondition', `TLS verification of ${subject} failed: ${reason}; ${hint}`);
 }
 
 /** An error's code, looked up in the first of several attempts (`AggregateError` of a name with two addresses) too. */

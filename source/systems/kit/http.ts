@@ -39,6 +39,10 @@ export type JsonClient = {
   close(): void;
 };
 
+/** The value of an Authorization header. Servers compare UTF-8 bytes (RFC 7617, section 2.1; patroni/api.py). */
+export const basicAuthorization = (username: string, password: string): string =>
+  `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
+
 const mostBytes = 1024 * 1024;
 
 /**
@@ -53,7 +57,7 @@ export function openJsonClient(
   authorization: () => string | null = () => null,
 ): JsonClient {
   const agent = tls
-    ? new TlsAgent({ keepAlive: true, maxSockets: 4, ...tlsOptions(tls) })
+    ? new TlsAgent({ keepAlive: true, maxSockets: 4, ...tlsOptions(tls, endpoint) })
     : new Agent({ keepAlive: true, maxSockets: 4 });
   const send = tls ? tlsRequest : request;
   const running = new Set<ClientRequest>();
@@ -130,10 +134,23 @@ function readText(incoming: IncomingMessage, subject: string): Promise<TextAnswe
     });
     incoming.on('error', reject);
     incoming.on('end', () => {
-      if (status !== 401 && status !== 403) return resolve({ status, text });
-      reject(failure('unauthorized', subject, undefined, `HTTP ${status}`));
+      if (status === 401) reject(failure('unauthorized', subject, undefined, 'HTTP 401'));
+      else if (status === 403) reject(forbidden(subject, text));
+      else resolve({ status, text });
     });
   });
+}
+
+/** Patroni's two reasons for a 403, neither of which is the password (patroni/api.py, check_access). */
+const forbiddenHints: ReadonlyMap<string, string> = new Map([
+  ['Access is denied', "add this machine's address to restapi.allowlist"],
+  ['client certificate required', 'set ctl.certfile and ctl.keyfile to a certificate that restapi.cafile accepts'],
+]);
+
+function forbidden(subject: string, body: string): Error {
+  const reason = body.trimStart().startsWith('<') ? '' : body.trim();
+  const hint = forbiddenHints.get(reason);
+  return failure('rejected', subject, undefined, `HTTP 403${reason && `, ${reason}`}${hint ? `; ${hint}` : ''}`);
 }
 
 async function readLines(incoming: IncomingMessage, subject: string, onLine: OnLine): Promise<void> {

@@ -1,7 +1,49 @@
-import type { Tls } from '../../engine/types.ts';
+import { isIP } from 'node:net';
+import tls, { type ConnectionOptions, type PeerCertificate, type SecureContext } from 'node:tls';
+import type { Certificate, Endpoint, SslPolicy, Tls } from '../../engine/types.ts';
 
-/** Certificates are not verified: a development stack signs its own. Ours is shown where we have one. */
-export const tlsOptions = (tls: Tls) => ({
-  rejectUnauthorized: false,
-  ...(typeof tls === 'object' ? { cert: tls.cert, key: tls.key } : {}),
-});
+/**
+ * Options for every TLS connection to a member. Node aborts a handshake that fails verification before it sends any
+ * application data, so a password never reaches a server that was rejected.
+ */
+export function tlsOptions(client: Tls, { host, ssl }: Endpoint): ConnectionOptions {
+  const certificate = typeof client === 'object' ? client : null;
+  // Server Name Indication takes no addresses (RFC 6066, section 3).
+  const sni = isIP(host) === 0 ? { servername: host } : {};
+  if (ssl?.ca === undefined) return { ...sni, ...keyPair(certificate), rejectUnauthorized: false };
+  return {
+    ...sni,
+    secureContext: contextFor(ssl.ca, certificate),
+    rejectUnauthorized: true,
+    checkServerIdentity: (_, peer) => (ssl.mode === 'verify-full' ? checkHostNames(ssl.hostNames, peer) : undefined),
+  };
+}
+
+const keyPair = (certificate: Certificate | null) =>
+  certificate === null ? {} : { cert: certificate.cert, key: certificate.key };
+
+/** Patroni closes each connection, and a bundle of CAs is too slow to parse for every poll. */
+const contexts = new WeakMap<object, Map<string | undefined, SecureContext>>();
+
+function contextFor(ca: NonNullable<SslPolicy['ca']>, certificate: Certificate | null): SecureContext {
+  const known = contexts.get(ca) ?? new Map<string | undefined, SecureContext>();
+  // An empty list trusts no one. An intermediate CA counts as a root, as it does for etcd.
+  const context =
+    known.get(certificate?.cert) ??
+    tls.createSecureContext({ ca: ca.flatMap(expand), allowPartialTrustChain: true, ...keyPair(certificate) });
+  contexts.set(ca, known.set(certificate?.cert, context));
+  return context;
+}
+
+/** Node reads the operating system's CAs since 22.15; before that it has only its own list. */
+const expand = (ca: string): readonly string[] =>
+  ca !== 'system' ? [ca] : (tls.getCACertificates?.('system') ?? []).concat(tls.rootCertificates);
+
+function checkHostNames(names: readonly string[], peer: PeerCertificate): Error | undefined {
+  // libpq also matches an address against the Common Name of a certificate that lists no address (manual, "SSL Support").
+  const isCommonName = (name: string) =>
+    isIP(name) !== 0 && peer.subject?.CN === name && !peer.subjectaltname?.includes('IP Address:');
+  if (names.some((name) => isCommonName(name) || tls.checkServerIdentity(name, peer) === undefined)) return undefined;
+  const message = `certificate is for ${peer.subjectaltname ?? peer.subject?.CN}, not for ${names.join(', ')}`;
+  return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+}

@@ -45,8 +45,9 @@ export function postgresEnv({ postgres }: Access, details: ContainerDetails): Re
 /** Patroni's own configuration, as it was started with; an image that knows it already keeps its own. */
 function patronictlEnv({ argv, env }: ContainerDetails): Readonly<Record<string, string>> {
   if (env.PATRONICTL_CONFIG_FILE !== undefined) return {};
+  // Its only argument is the configuration: a file or a folder.
   const file = commandsOf(argv, env)
     .filter(({ program }) => /^patroni(\.py)?$/.test(program))
-    .flatMap(({ args }) => args.filter((word) => posix.isAbsolute(word) && /\.ya?ml$/.test(word)))[0];
+    .flatMap(({ args }) => args.filter((word) => posix.isAbsolute(word)))[0];
   return file === undefined ? {} : { PATRONICTL_CONFIG_FILE: file };
 }

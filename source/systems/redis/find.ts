@@ -32,7 +32,7 @@ export const redisFinding: Finding = {
     return [host === null || port === null ? host : withPort(host, port)];
   },
   port: 6379,
-  certificates: certificatesFor('REDIS', 'VALKEY'),
+  ...tlsFilesFor('REDIS', 'VALKEY'),
   door(config) {
     const { args, env, file } = config;
     if (isInner(config)) return null;
@@ -45,17 +45,24 @@ export const redisFinding: Finding = {
     return redisDoor(config, ['REDIS', 'VALKEY'], password, masterPassword(config));
   },
   knows(config) {
-    const { args, env, file } = config;
+    const { env } = config;
     const password = masterPassword(config);
-    const master = option(args, 'replicaof') ?? textAt(file, 'replicaof') ?? env.REDIS_MASTER_HOST;
+    const master = setting(config, 'replicaof', 'slaveof') ?? env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST;
     if (!password || !master) return [];
-    const username = option(args, 'masteruser') ?? textAt(file, 'masteruser');
+    const username = setting(config, 'primaryuser', 'masteruser');
     return [{ system: 'redis', at: [addressOf(master)], credentials: { username, password } }];
   },
 };
 
-const masterPassword = ({ args, env, file }: MemberConfig): string | undefined =>
-  option(args, 'masterauth') || textAt(file, 'masterauth') || env.REDIS_MASTER_PASSWORD;
+/** A setting under any of its names; the command line overrides the file. */
+const setting = ({ args, file }: MemberConfig, ...names: readonly string[]): string | null =>
+  [...names.map((name) => option(args, name)), ...names.map((name) => textAt(file, name))].find(Boolean) ?? null;
+
+/** Valkey 8 renamed `masterauth` and `masteruser`, and accepts both names (valkey src/config.c). */
+const masterPassword = (config: MemberConfig): string | undefined =>
+  setting(config, 'primaryauth', 'masterauth') ||
+  config.env.REDIS_MASTER_PASSWORD ||
+  config.env.VALKEY_PRIMARY_PASSWORD;
 
 /** `redis1 6379`, as Redis writes it, as everybody else does. */
 const addressOf = (text: string): string => text.trim().split(/\s+/).slice(0, 2).join(':');
@@ -82,7 +89,7 @@ export const sentinelFinding: Finding = {
     }),
   names: ({ env }) => [env.REDIS_SENTINEL_ANNOUNCE_IP ?? null],
   port: 26379,
-  certificates: certificatesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
+  ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
   door(config) {
     const { args, env, file } = config;
     // REDIS_PASSWORD is usually its master's; its own file, where it can be read, knows better.
@@ -113,15 +120,21 @@ export const sentinelFinding: Finding = {
 const tlsVariable = (env: MemberConfig['env'], prefixes: readonly string[], name: string): string | null =>
   prefixes.map((prefix) => env[`${prefix}_TLS_${name}`]).find(Boolean) ?? null;
 
-function certificatesFor(...prefixes: readonly string[]): NonNullable<Finding['certificates']> {
-  return ({ args, env, file }) => {
-    const at = (name: string) =>
-      option(args, `tls-${name}`) ??
-      textAt(file, `tls-${name}`) ??
-      tlsVariable(env, prefixes, name.toUpperCase().replaceAll('-', '_'));
-    const isAsked = !['no', 'optional'].includes(at('auth-clients') ?? 'yes');
-    const whose = at('client-cert-file') === null ? '' : 'client-';
-    return { own: isAsked ? { cert: at(`${whose}cert-file`), key: at(`${whose}key-file`) } : null, postgres: null };
+function tlsFilesFor(...prefixes: readonly string[]): Pick<Finding, 'certificates' | 'serverFiles'> {
+  const at = (config: MemberConfig, name: string) =>
+    setting(config, `tls-${name}`) ?? tlsVariable(config.env, prefixes, name.toUpperCase().replaceAll('-', '_'));
+  return {
+    certificates(config) {
+      const isAsked = !['no', 'optional'].includes(at(config, 'auth-clients') ?? 'yes');
+      const whose = at(config, 'client-cert-file') === null ? '' : 'client-';
+      const own = { cert: at(config, `${whose}cert-file`), key: at(config, `${whose}key-file`) };
+      return { own: isAsked ? own : null, postgres: null };
+    },
+    async serverFiles(config) {
+      const cert = at(config, 'cert-file');
+      // Bitnami's variable is REDIS_TLS_CA_FILE.
+      return { own: cert === null ? null : { cert, clientCa: at(config, 'ca-cert-file') ?? at(config, 'ca-file') } };
+    },
   };
 }
 
@@ -145,7 +158,13 @@ function redisDoor(
     .find((port) => port !== null);
   const isSecured = /^(yes|true|1)$/i.test(tlsVariable(env, prefixes, 'ENABLED') ?? '');
   const securedBy = isSecured ? wholeNumber(tlsVariable(env, prefixes, 'PORT_NUMBER')) : null;
-  return { port: plain || (securedBy ?? named ?? null), tls: isSecured && !plain, credentials };
+  const tls = isSecured && !plain;
+  return {
+    port: plain || (securedBy ?? named ?? null),
+    tls,
+    ...(secured && !tls ? { tlsPort: secured } : {}),
+    credentials,
+  };
 }
 
 /** The file that the command line names; else, where nothing settles the password, the places where images keep it. */

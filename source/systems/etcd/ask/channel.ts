@@ -1,11 +1,17 @@
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Channel, credentials } from '@grpc/grpc-js';
 import { isTunnel } from '../../../base/topology.ts';
 import type { Endpoint, Tls } from '../../../engine/types.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
-export type HeldChannel = { readonly channel: Channel; isDead(): boolean; close(): void };
+export type HeldChannel = {
+  readonly channel: Channel;
+  /** Why the TLS handshake failed, of which grpc-js keeps only the text; null: it did not. */
+  handshakeError(): unknown;
+  isDead(): boolean;
+  close(): void;
+};
 
 /**
  * A gRPC channel whose sockets we hold: grpc-js itself leaves a handshake that hangs open for ever, and would give the
@@ -15,6 +21,7 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
   const sockets = new Set<Socket>();
   let closed = false;
   let dead = false;
+  let handshakeError: unknown = null;
   const hold = (socket: Socket) => {
     if (closed) socket.destroy();
     sockets.add(socket);
@@ -33,7 +40,11 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
     async connect(socket) {
       hold(socket);
       if (!tls) return { socket, secure: false };
-      return { socket: await handshake(socket, endpoint.host, tls, hold), secure: true };
+      const secured = await handshake(socket, endpoint, tls, hold).catch((error: unknown) => {
+        handshakeError = error;
+        throw error;
+      });
+      return { socket: secured, secure: true };
     },
   });
   const channel = new Channel(`${host}:${endpoint.port}`, trust, {
@@ -45,6 +56,7 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
 
   return {
     channel,
+    handshakeError: () => handshakeError,
     isDead: () => dead,
     close() {
       closed = true;
@@ -54,10 +66,9 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
   };
 }
 
-function handshake(plain: Socket, host: string, tls: Tls, hold: (socket: Socket) => void): Promise<TLSSocket> {
+function handshake(plain: Socket, endpoint: Endpoint, tls: Tls, hold: (socket: Socket) => void): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const name = isIP(host) === 0 ? { servername: host } : {};
-    const socket = connectTls({ socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls), ...name }, () =>
+    const socket = connectTls({ socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls, endpoint) }, () =>
       resolve(socket),
     );
     hold(socket);

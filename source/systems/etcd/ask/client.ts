@@ -5,7 +5,7 @@ import type { EtcdClaim, EtcdPeer } from '../../../base/usage.ts';
 import type { Access, Endpoint } from '../../../engine/types.ts';
 import { type Connection, keepConnection, subjectOf } from '../../kit/connection.ts';
 import { orNull } from '../../kit/deadline.ts';
-import { failure, messageOf, withoutPassword } from '../../kit/failures.ts';
+import { failure, messageOf, tlsFailure, withoutPassword } from '../../kit/failures.ts';
 import type { Probe } from '../../kit/probe.ts';
 import { parseRoster, parseStatus, rosterEveryMs } from './answers.ts';
 import { type HeldChannel, knock, openChannel } from './channel.ts';
@@ -28,8 +28,11 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
       const startedAt = performance.now();
       // Later than ours, which closes the connection and leaves out time in which this process stood still; for the server.
       const deadline = Date.now() + 4 * deadlineMs;
-      const client = await connection.ready(deadline);
-      const status = await client.maintenance.status({ deadline });
+      const fail = (error: unknown): never => {
+        throw tlsFailure(subject, connection.handshakeError()) ?? error;
+      };
+      const client = await connection.ready(deadline).catch(fail);
+      const status = await client.maintenance.status({ deadline }).catch(fail);
       if (performance.now() - askedRosterAt > rosterEveryMs) {
         // After the status: etcd3 closes the connection when this fails, as it does on a learner.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
@@ -48,6 +51,7 @@ type Client = Connection & {
   ready(deadline: number): Promise<Etcd3>;
   /** The next ask connects anew. */
   spend(): void;
+  handshakeError(): unknown;
 };
 
 /** Connects at the first call of `ready`; with credentials it has a token before anything is asked. */
@@ -76,6 +80,7 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
     spend() {
       spent = true;
     },
+    handshakeError: () => held?.handshakeError() ?? null,
     isDead: () => spent || (held?.isDead() ?? false),
     close() {
       closing.abort();

@@ -3,7 +3,7 @@ import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf } from '../../kit/fields.ts';
-import { type JsonClient, openJsonClient, type TextAnswer } from '../../kit/http.ts';
+import { basicAuthorization, type JsonClient, openJsonClient, type TextAnswer } from '../../kit/http.ts';
 
 const lookDeadlineMs = 2_000;
 
@@ -12,7 +12,7 @@ export async function withPatroni<T>(access: Access, use: (client: JsonClient) =
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw failure('unreachable', member.name, undefined, 'no published port, no address');
   const { username, password } = credentials;
-  const secret = username === null || password === null ? null : `Basic ${btoa(`${username}:${password}`)}`;
+  const secret = username === null || password === null ? null : basicAuthorization(username, password);
   const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint), () => secret);
   try {
     return await use(client);

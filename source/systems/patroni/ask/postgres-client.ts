@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { Client } from 'pg';
 import type { StackError } from '../../../base/errors.ts';
 import { noneFound } from '../../../base/presence.ts';
+import type { SslMode } from '../../../base/ssl-modes.ts';
 import type { Access, Endpoint, Tls } from '../../../engine/types.ts';
 import type { Connection } from '../../kit/connection.ts';
 import { codeOf, failure, messageOf, withoutPassword } from '../../kit/failures.ts';
@@ -55,13 +56,14 @@ export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient
   }
 
   let connected: Promise<Client> | null = null;
+  const mode = endpoint.ssl?.mode ?? 'prefer';
   const enter = (tls: Tls): Promise<Client> =>
     open(tls).catch((error: unknown) => {
-      const less = closed ? null : withLess(tls, error);
-      if (less === null) throw error;
-      return enter(less);
+      const next = closed ? null : tlsFallback(mode, tls, certificate, error);
+      if (next === null) throw error;
+      return enter(next);
     });
-  const ready = () => (connected ??= enter(certificate));
+  const ready = () => (connected ??= enter(mode === 'disable' || mode === 'allow' ? false : certificate));
   return {
     ready,
     async query<Row>(
@@ -83,12 +85,13 @@ export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient
   };
 }
 
-/** With what else it may let us in, by why it did not; null: nothing. */
-function withLess(tls: Tls, error: unknown): Tls | null {
-  // One that only serves, or is of another authority: the server refuses it, and goes without unless pg_hba.conf asks for one.
-  if (typeof tls === 'object' && /_ALERT_/.test(codeOf(error))) return true;
-  // As psql does: `hostssl … reject`.
-  return tls && codeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error)) ? false : null;
+/** What to try after the server refused `tried`; null: nothing. A server that failed verification is never tried again. */
+function tlsFallback(mode: SslMode, tried: Tls, best: Tls, error: unknown): Tls | null {
+  // The server refuses a certificate that is only for servers or is from another CA, and needs none unless pg_hba.conf asks.
+  if (typeof tried === 'object' && /_ALERT_/.test(codeOf(error))) return true;
+  // As libpq does: `allow` goes on to TLS, and `prefer` to plaintext after `hostssl … reject`.
+  if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(codeOf(error)) ? best : null;
+  return mode === 'prefer' && codeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error)) ? false : null;
 }
 
 function newClient({ credentials: { username, password }, database, pooled }: Way, socket: Socket): Client {

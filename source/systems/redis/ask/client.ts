@@ -26,7 +26,7 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
   const redis = new Redis({
     host: endpoint.host,
     port: endpoint.port,
-    ...(tls ? { tls: tlsOptions(tls) } : {}),
+    ...(tls ? { tls: tlsOptions(tls, endpoint) } : {}),
     protocol: 2,
     lazyConnect: true,
     // Ours ends it before.

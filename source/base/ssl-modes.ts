@@ -1,0 +1,18 @@
+import { StackError } from './errors.ts';
+
+/** libpq's modes, weakest first: https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION */
+export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
+export type SslMode = (typeof sslModes)[number];
+
+/** The flags are exported under these names, so that the processes that paws-top starts connect as it does. */
+export const sslVariables = { mode: 'PAWS_TOP_SSLMODE', rootCert: 'PAWS_TOP_SSLROOTCERT' } as const;
+
+export const isVerifying = (mode: SslMode | undefined): boolean => mode === 'verify-ca' || mode === 'verify-full';
+export const requiresTls = (mode: SslMode | undefined): boolean => mode === 'require' || isVerifying(mode);
+
+/** `source` names the flag or variable in the error. @throws StackError `usage` */
+export function sslModeOf(text: string, source: string): SslMode {
+  const mode = sslModes.find((one) => one === text);
+  if (mode !== undefined) return mode;
+  throw new StackError('usage', `invalid ${source} ${JSON.stringify(text)}: use one of ${sslModes.join(', ')}`);
+}

@@ -1,0 +1,68 @@
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { hostOf } from '../base/members.ts';
+import { isVerifying } from '../base/ssl-modes.ts';
+import { hostIn } from '../engine/address.ts';
+import type { Access, ContainerDetails, Endpoint, Engine } from '../engine/types.ts';
+import { withPort } from '../systems/find/ports.ts';
+import type { Check } from '../systems/kit/check.ts';
+import type { UnverifiedConnection } from './facts-types.ts';
+
+export const tlsCheck: Check = {
+  id: 'machine.unverified-connection',
+  area: 'machine',
+  what: 'connections that leave this machine verify the server',
+  why: 'Anyone on the network path can pose as the member, receive its password and forge its answers.',
+  mend: 'Turn on TLS at the member and give its CA with --sslrootcert FILE --sslmode verify-full, or with the same keys in .paws-top.yaml. For containers, --host ssh://HOST protects all connections.',
+  source: 'https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION',
+  find: ({ unverified = [] }) =>
+    unverified.map(({ member, target, address, mode, hasPassword }) => ({
+      level: 'warning',
+      subject: member,
+      text: `the connection to ${target} leaves this machine unverified${hasPassword ? ' and uses a password' : ''}`,
+      how: `${address}: ${mode === null ? 'no sslmode is set, and no CA for its certificate is known' : `sslmode is ${mode}`}`,
+    })),
+};
+
+/** The connections to members that cross a network without proof of who answers. */
+export function findUnverified(
+  engine: Engine,
+  access: readonly Access[],
+  containers: readonly ContainerDetails[],
+): readonly UnverifiedConnection[] {
+  return access.flatMap((way) => {
+    const { name } = way.member;
+    const id = containers.find(({ container }) => container.name === way.member.container)?.container.id ?? '';
+    const ports = [
+      { target: name, ...way },
+      ...(way.postgres ? [{ target: `PostgreSQL of ${name}`, ...way.postgres }] : []),
+    ];
+    return ports.flatMap(({ target, endpoint, credentials }) => {
+      if (endpoint === null || isVerifying(endpoint.ssl?.mode)) return [];
+      const address = remoteAddress(engine.hosts?.of(id) ?? engine, way, endpoint);
+      const mode = endpoint.ssl?.mode ?? null;
+      return address === null
+        ? []
+        : [{ member: name, target, address, mode, hasPassword: credentials.password !== null }];
+    });
+  });
+}
+
+/** null: the connection stays on this machine, or travels inside one that ssh or the engine's TLS has verified. */
+function remoteAddress(engine: Engine, { member }: Access, { via, host, port }: Endpoint): string | null {
+  if (via === 'ssh') return null;
+  if (via === 'exec') {
+    const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(hostIn(engine.address) ?? '');
+    return isExposed ? `tunnel through ${engine.address}` : null;
+  }
+  const isListed = member.container === '';
+  if (isThisMachine(host) || (!isListed && via === 'address' && engine.local)) return null;
+  // The aliases of a listed member include the addresses that its host name resolves to.
+  const resolved = isListed && isIP(host) === 0 ? member.aliases.map(hostOf).filter((alias) => isIP(alias) !== 0) : [];
+  return resolved.length > 0 && resolved.every(isThisMachine) ? null : withPort(host, port);
+}
+
+const isThisMachine = (host: string): boolean =>
+  host === 'localhost' ||
+  (isIP(host) === 4 && host.startsWith('127.')) ||
+  Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === host));

@@ -1,0 +1,111 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { StackError } from '../../base/errors.ts';
+import { isVerifying, requiresTls, type SslMode, sslModeOf, sslVariables } from '../../base/ssl-modes.ts';
+import type { SslSettings } from '../../engine/project-file.ts';
+import type { Access, Endpoint, SslPolicy } from '../../engine/types.ts';
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+/** What is known about one of a member's ports. */
+export type Listener = {
+  /** Whether its configuration turns TLS on. */
+  readonly hasTls: boolean;
+  /** PEM texts of the CAs in its own configuration that verify it; empty: they could not be read. */
+  readonly ca?: readonly string[] | undefined;
+  /** The entries of the project file that apply to it, the most specific first. */
+  readonly settings: readonly (SslSettings | undefined)[];
+  /** The project file's top level. */
+  readonly defaults?: SslSettings | undefined;
+  /** Whether PGSSLMODE, PGSSLROOTCERT and ~/.postgresql/root.crt apply. */
+  readonly usesLibpqDefaults?: boolean;
+  /** The names that `verify-full` accepts. */
+  readonly hostNames: readonly string[];
+};
+
+/**
+ * Decides how a port is secured: flags override the project file, which overrides libpq's variables, which override the
+ * member's own CA. undefined: nothing is configured. @throws StackError `usage`
+ */
+export async function sslPolicyOf(listener: Listener, env: Env = process.env): Promise<SslPolicy | undefined> {
+  const { hasTls, settings, defaults, usesLibpqDefaults = false, hostNames } = listener;
+  const flags = settingsFrom(env[sslVariables.mode], env[sslVariables.rootCert], '--sslmode');
+  const libpq = usesLibpqDefaults ? settingsFrom(env.PGSSLMODE, env.PGSSLROOTCERT, 'PGSSLMODE') : {};
+  const layers = [flags, ...settings, defaults, libpq];
+  const chosen = layers.find((layer) => layer?.sslmode !== undefined)?.sslmode;
+  if (chosen === 'disable') return { mode: chosen, hostNames };
+
+  const rootCert = layers.find((layer) => layer?.sslrootcert !== undefined)?.sslrootcert;
+  // `prefer` and `allow` are the user's way to turn off the verification that a member's own CA turns on.
+  const found = chosen === undefined || requiresTls(chosen) ? listener.ca : undefined;
+  const ca = rootCert === undefined ? found : [await readRootCert(rootCert)];
+  if (ca === undefined) {
+    if (chosen === undefined) return undefined;
+    if (!isVerifying(chosen)) return { mode: chosen, hostNames };
+    const home = join(homedir(), '.postgresql', 'root.crt');
+    return { mode: chosen, ca: usesLibpqDefaults && existsSync(home) ? [await readRootCert(home)] : [], hostNames };
+  }
+  // A CA for the whole stack does not make a plaintext member speak TLS; a CA for this member does.
+  const expectsTls = hasTls || settings.some((layer) => layer?.sslrootcert !== undefined);
+  return { mode: modeWithCa(chosen ?? (expectsTls ? 'require' : 'prefer'), rootCert, chosen), ca, hostNames };
+}
+
+function modeWithCa(mode: SslMode, rootCert: string | undefined, chosen: SslMode | undefined): SslMode {
+  if (rootCert !== 'system') return mode === 'require' ? 'verify-ca' : mode;
+  // Anyone can get a certificate from a public CA, so libpq refuses this too (manual, "sslrootcert").
+  if (chosen === undefined || chosen === 'verify-full') return 'verify-full';
+  throw new StackError('usage', `sslmode "${chosen}" is too weak for sslrootcert "system": use verify-full`);
+}
+
+const settingsFrom = (mode: string | undefined, rootCert: string | undefined, name: string): SslSettings => ({
+  ...(mode ? { sslmode: sslModeOf(mode, name) } : {}),
+  ...(rootCert ? { sslrootcert: rootCert } : {}),
+});
+
+/** The PEM text of a CA file; `system` stands for itself. @throws StackError `usage` */
+export async function readRootCert(path: string): Promise<string> {
+  if (path === 'system') return path;
+  const text = await (await import('../../engine/text-file.ts')).readText(path).catch((error: unknown) => {
+    if (!(error instanceof StackError)) throw error;
+    throw new StackError('usage', `sslrootcert: ${error.message}`, { cause: error.cause });
+  });
+  if (parseCertificates(text).length > 0) return text;
+  throw new StackError('usage', `sslrootcert: ${path} contains no certificate; give a CA file in PEM format`);
+}
+
+/** The certificates in a PEM text; keys and damaged entries are skipped. */
+export function parseCertificates(text: string): readonly X509Certificate[] {
+  return (text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((pem) => {
+    try {
+      return [new X509Certificate(pem)];
+    } catch {
+      return [];
+    }
+  });
+}
+
+export const withPolicy = (endpoint: Endpoint | null, ssl: SslPolicy | undefined): Endpoint | null =>
+  endpoint === null || ssl === undefined ? endpoint : { ...endpoint, ssl };
+
+/** Whether a port that cannot negotiate (HTTP, gRPC, Redis) is spoken to with TLS. */
+export const usesTls = (ssl: SslPolicy | undefined, hasTls: boolean): boolean =>
+  ssl === undefined ? hasTls : requiresTls(ssl.mode) || (hasTls && ssl.mode !== 'disable');
+
+/**
+ * A proxy's port that passes TCP on to any of these PostgreSQL servers. It accepts what any of them is accepted with, and
+ * the proxy's own names.
+ */
+export function throughProxy(endpoint: Endpoint | null, proxy: Access, servers: readonly Access[]): Endpoint | null {
+  const policies = servers.flatMap(({ postgres }) => (postgres?.endpoint ? [postgres.endpoint.ssl] : []));
+  const known = policies.filter((policy) => policy !== undefined);
+  const weakest = known.find(({ ca }) => ca === undefined) ?? known.find(({ mode }) => !isVerifying(mode)) ?? known[0];
+  if (weakest === undefined || known.length < policies.length) return endpoint;
+  const hostNames = [...known, proxy.endpoint?.ssl].flatMap((policy) => policy?.hostNames ?? []);
+  return withPolicy(endpoint, {
+    mode: weakest.mode,
+    ...(weakest.ca === undefined ? {} : { ca: [...new Set(known.flatMap(({ ca }) => ca ?? []))] }),
+    hostNames: [...new Set([...hostNames, proxy.member.name])],
+  });
+}
