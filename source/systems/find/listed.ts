@@ -3,21 +3,23 @@ import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
 import { hostOf } from '../../base/members.ts';
 import { byName, type Member, type System as Name } from '../../base/topology.ts';
-import type { ProjectFile, SaidSystem, Settings } from '../../engine/project-file.ts';
+import type { ProjectFile, SaidSystem, Settings, SslSettings } from '../../engine/project-file.ts';
 import type { Access, Discovered, Endpoint } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { distinct, isLoopback } from './aliases.ts';
 import { credentialsOf } from './finding.ts';
+import { memberPolicies } from './member-policies.ts';
 import { withPort } from './ports.ts';
+import { usesTls, withPolicy } from './ssl-policy.ts';
 
 /** The stack that a file of members describes. Names are looked up, since members speak of each other by address. @throws StackError `usage` */
-export async function listedStack({ stack, systems: listed }: ProjectFile): Promise<Discovered> {
+export async function listedStack({ stack, systems: listed, ssl }: ProjectFile): Promise<Discovered> {
   checkSystems(Object.keys(listed), stack);
   const found = await Promise.all(
     systemNames.flatMap((system) =>
-      (listed[system]?.members ?? []).map((one) => wayOf(system, one, listed[system]?.settings ?? {})),
+      (listed[system]?.members ?? []).map((one) => wayOf(system, one, listed[system]?.settings ?? {}, ssl)),
     ),
   );
   const isOneHost = new Set(found.map(({ host }) => host)).size === 1;
@@ -56,6 +58,7 @@ async function wayOf(
   system: Name,
   { name, host, ...said }: SaidSystem['members'][number],
   settings: Settings,
+  defaults: SslSettings | undefined,
 ): Promise<{ readonly way: Access; readonly host: string; readonly port: number }> {
   const { find }: System = systems[system];
   const port = said.port ?? settings.port ?? find.port;
@@ -66,19 +69,21 @@ async function wayOf(
   );
   const member: Member = { name, system, container: '', aliases: [...new Set(aliases)] };
   const { postgres = {} } = settings;
+  const hasTls = settings.tls ?? said.tls;
+  const policies = await memberPolicies({ find, settings, defaults, hasTls, servers: 'unknown', hostNames: [host] });
   const way: Access = {
     member,
-    endpoint,
+    endpoint: withPolicy(endpoint, policies.own),
     credentials: credentialsOf(settings),
     postgres:
       find.postgres === undefined
         ? null
         : {
-            endpoint: { ...endpoint, port: postgres.port ?? 5432 },
+            endpoint: withPolicy({ ...endpoint, port: postgres.port ?? 5432 }, policies.postgres),
             credentials: credentialsOf({ user: 'postgres', ...postgres }),
             database: postgres.database ?? 'postgres',
           },
-    tls: settings.tls ?? said.tls,
+    tls: usesTls(policies.own, hasTls),
   };
   return { way, host, port };
 }
