@@ -10,7 +10,7 @@ export const etcdLeaving: Leaving = {
     if (etcd === null || stay.length === voters.length || stay.length >= etcd.quorum.needed) return null;
     if (stay.length === 0 && !needed) return null;
     const left = stay.length === 0 ? 'none stays' : `only ${list(stay)} ${stay.length === 1 ? 'stays' : 'stay'}`;
-    return `etcd works with ${etcd.quorum.needed} of its ${etcd.quorum.size} members, and ${left}: take the others out of it first (etcdctl member remove)`;
+    return `etcd works with ${etcd.quorum.needed} of its ${etcd.quorum.size} members, and ${left}: take the others out of it first (etcdctl member remove ID)`;
   },
   effects: (_seen, sizes) => redundancy('etcd', sizes),
 };

@@ -9,7 +9,7 @@ export type RestartCause = {
 
 /** The whole cure of an etcd member whose data is gone, or another's. */
 export const rejoining =
-  'Take it out of the cluster (etcdctl member remove), empty its data folder, add it (member add) and start it once with --initial-cluster-state existing. On the screen one action does all of that:\nx on it, "Rejoin cluster"';
+  'Take it out of the cluster (etcdctl member remove ID), empty its data folder, add it (member add) and start it once with --initial-cluster-state existing. On the screen one action does all of that:\nx on it, "Rejoin cluster"';
 
 export const restartCauses: readonly RestartCause[] = [
   {
@@ -94,7 +94,7 @@ export const restartCauses: readonly RestartCause[] = [
   {
     pattern: /system ID (?:mismatch|has changed)/i,
     cause: "this member's data is of another Postgres cluster than the one in etcd",
-    mend: 'Empty its data folder (a replica is then copied anew); for the whole cluster patronictl remove.',
+    mend: 'Empty its data folder (a replica is then copied anew); for the whole cluster patronictl remove CLUSTER.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {

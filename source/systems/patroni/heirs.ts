@@ -44,7 +44,7 @@ export function withoutHeir(
   });
   if (left.every(({ row }) => isTagged(row))) {
     const names = list(left.map(({ node }) => node.name));
-    return `nobody may take over: ${names} tagged nofailover; take the tag out of its configuration: patronictl reload`;
+    return `nobody may take over: ${names} tagged nofailover; take the tag out of its configuration: patronictl reload CLUSTER`;
   }
   const cure = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
   const told = why.filter((text) => text !== null);

@@ -250,7 +250,7 @@ function fullReasons(master: Node): readonly Reason[] {
     ],
     cluster: [
       'its cluster lacks nodes that hold a part of the keys (CLUSTERDOWN)',
-      'Start the nodes that are missing: redis-cli --cluster check',
+      'Start the nodes that are missing: redis-cli --cluster check HOST:PORT',
     ],
   };
   const [why, mend] = words[claim.full];

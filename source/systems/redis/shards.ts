@@ -100,7 +100,8 @@ function toleranceOf(shards: readonly Shard[]): number {
 /** Who is out is told by our own names: an address is taken from a container that has stopped. */
 function lostText(shards: readonly Shard[], view: RedisCluster, nodes: readonly Node[]): string {
   const refuses = 'the Redis Cluster refuses commands (CLUSTERDOWN)';
-  if (shards.length === 0) return `${refuses}: no node has any keys yet; make it: redis-cli --cluster create`;
+  if (shards.length === 0)
+    return `${refuses}: no node has any keys yet; make it: redis-cli --cluster create HOST:PORT …`;
   const gone = shards.filter((shard) =>
     [shard.master, ...shard.replicas].every((node) => node === null || isOut(node)),
   );

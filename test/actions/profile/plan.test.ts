@@ -257,7 +257,7 @@ test('etcd is not left without its majority: members that stop still count', () 
   );
   const plan = planProfile(factsOf(full(), { project: { name: 'paws', file: smaller, own: true } }), 'minimal');
   expect(plan.missing).toEqual([
-    'etcd works with 2 of its 3 members, and only etcd1 stays: take the others out of it first (etcdctl member remove)',
+    'etcd works with 2 of its 3 members, and only etcd1 stays: take the others out of it first (etcdctl member remove ID)',
   ]);
 });
 

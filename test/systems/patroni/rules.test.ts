@@ -671,7 +671,7 @@ describe('nobody follows a leader that is gone', () => {
       'all are barred',
       async,
       [h.stopped('patroni1'), nofailover],
-      'nobody may take over: patroni3 tagged nofailover; take the tag out of its configuration: patronictl reload',
+      'nobody may take over: patroni3 tagged nofailover; take the tag out of its configuration: patronictl reload CLUSTER',
     ],
     [
       'the sync standby is gone too',

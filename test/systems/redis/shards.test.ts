@@ -15,7 +15,7 @@ test('nodes that were never made a cluster are said to be so', () => {
   });
   const { verdict } = report({ ...snapshot, redis, sentinel: null });
   expect(verdict.reasons.map(({ level, text }) => `${level}: ${text}`)).toEqual([
-    'down: the Redis Cluster refuses commands (CLUSTERDOWN): no node has any keys yet; make it: redis-cli --cluster create',
+    'down: the Redis Cluster refuses commands (CLUSTERDOWN): no node has any keys yet; make it: redis-cli --cluster create HOST:PORT …',
   ]);
 });
 

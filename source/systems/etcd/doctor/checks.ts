@@ -61,7 +61,7 @@ export const etcdChecks: readonly Check[] = [
     area: 'etcd',
     what: 'the number of voters is odd',
     why: 'One voter more than an odd number survives no more losses, but needs one more to agree.',
-    mend: 'Add a member or remove one: etcdctl member add, etcdctl member remove.',
+    mend: 'Add a member or remove one: etcdctl member add NAME --peer-urls=URL, or etcdctl member remove ID.',
     source: `${docs}/faq/ (why an odd number of cluster members)`,
     find: ({ etcd }) => evenVoters(etcd),
   },

@@ -24,7 +24,7 @@ const streamCauses: readonly RestartCause[] = [
   {
     pattern: /requested WAL segment (\S+) has already been removed/,
     cause: 'its leader has removed the WAL that it needs next ($1)',
-    mend: 'Copy it anew: the action "Reinitialise", or patronictl reinit.',
+    mend: 'Copy it anew: the action "Reinitialise", or patronictl reinit CLUSTER MEMBER.',
     source: `${postgres}/access/transam/xlogutils.c`,
   },
   {
@@ -36,7 +36,7 @@ const streamCauses: readonly RestartCause[] = [
   {
     pattern: /(?:hot standby is not possible|recovery aborted) because of insufficient parameter settings/,
     cause: 'its leader has settings that need more than it has (max_connections and the like)',
-    mend: 'Restart it: the action "Restart (pending only)", or patronictl restart --pending.',
+    mend: 'Restart it: the action "Restart (pending only)", or patronictl restart CLUSTER --pending.',
     source: `${postgres}/access/transam/xlogrecovery.c, RecoveryRequiresIntParameter`,
   },
 ];

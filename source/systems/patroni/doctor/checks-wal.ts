@@ -10,7 +10,7 @@ export const patroniWalChecks: readonly Check[] = [
     area: 'patroni',
     what: 'all members are on one timeline',
     why: 'A replica that went another way than the leader gets none of its writes, and cannot take over.',
-    mend: 'patronictl reinit (the action "reinitialise") copies it anew from the leader.',
+    mend: 'patronictl reinit CLUSTER MEMBER (the action "reinitialise") copies it anew from the leader.',
     source:
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
     find: (facts) => diverged(facts),

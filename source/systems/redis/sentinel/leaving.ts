@@ -22,7 +22,7 @@ export const sentinelLeaving: Leaving = {
     },
     cures: (reasons) =>
       reasons.every(({ system, text }) => system === 'sentinel' && !text.includes('has not heard of'))
-        ? 'SENTINEL RESET, one after the other'
+        ? 'SENTINEL RESET NAME, one after the other'
         : null,
     run: async (means, how) => (await import('./reset.ts')).resetSentinels(means, how),
   },
