@@ -93,7 +93,8 @@ test('a query is planned and never run; one of a million characters stays text, 
     ['insert into users default values', /Insert on users/],
     ['select 1; commit; insert into users default values', /none: .*multiple commands/],
     ['analyze users', /none: only what reads or changes rows has a plan/],
-    [`delete from users where password = 'hush' /* ${odd} ${'x'.repeat(1e6)} the end */`, /Filter: \(password = '…'/],
+    [`delete from users where password = 'hush'`, /Filter: \(password = '…'/],
+    [`select from users where id = 7 /* ${odd} ${'x'.repeat(1e6)} the end */`, /id = 7\)/],
   ] as const;
   for (const [sql, plan] of cases) {
     await client.query(sql, sql.includes('$1') ? [7] : []);

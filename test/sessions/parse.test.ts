@@ -1,34 +1,6 @@
 import { expect, test } from 'vitest';
-import { withoutPasswords } from '../../source/base/passwords.ts';
 import { parseClients } from '../../source/systems/redis/clients/sessions.ts';
 import { parseSlowLog } from '../../source/systems/redis/clients/slow.ts';
-
-test.each([
-  ["alter role app password 'hush'", "alter role app password '…'"],
-  ["create user app with encrypted PASSWORD E'hu\\'sh' login", "create user app with encrypted PASSWORD '…' login"],
-  ["alter role app password 'it''s' valid until 'infinity'", "alter role app password '…' valid until 'infinity'"],
-  ['alter role app password $x$hush$x$; select 1', "alter role app password '…'; select 1"],
-  ["alter role app password 'cut o", "alter role app password '…'"],
-  [
-    "create subscription s connection 'host=a password=hush user=b'",
-    "create subscription s connection 'host=a password=… user=b'",
-  ],
-  ["select dblink('postgres://app:hush@db/shop')", "select dblink('postgres://app:…@db/shop')"],
-  ["update users set password = 'hush hush' where id = 7", "update users set password = '…' where id = 7"],
-  ["update users set hash = crypt('hush', salt)", "update users set hash = crypt('…', salt)"],
-  ["Filter: ((password)::text = 'hush'::text)", "Filter: ((password)::text = '…'::text)"],
-  ["select dblink('password=''hu sh'' host=a')", "select dblink('password=… host=a')"],
-  [`select '{"password": "hu sh"}'`, `select '{"password": …}'`],
-  [
-    `INSERT INTO "users" (id, "password") VALUES (7, 'hu''sh'), ($1, $$hush$$), (9, 'cut o`,
-    `INSERT INTO "users" (id, "password") VALUES (7, '…'), ($1, '…'), (9, '…'`,
-  ],
-  ["insert into tokens (name) values ('ci')", "insert into tokens (name) values ('ci')"],
-  ['update users set password = $1', 'update users set password = $1'],
-  ["select password from accounts where id = '7'", "select password from accounts where id = '7'"],
-])('a password in a statement is not shown: %s', (sql, shown) => {
-  expect(withoutPasswords(sql)).toBe(shown);
-});
 
 const line = (parts: string): string => `${parts} fd=8 sub=0 psub=0 multi=-1 tot-mem=22426 events=r`;
 
@@ -54,20 +26,6 @@ test('clients of Redis, without those that belong to it', () => {
     },
     { id: '8', address: 'fd00::9', state: 'active', waits: 'blpop' },
   ]);
-});
-
-test.each([
-  'password',
-  "password '\\",
-  '://a:',
-  'password $a$',
-  'token ',
-  ' ',
-  'insert into ',
-  'insert into a (',
-  'insert into a (token) $a$',
-])('a million characters of %j are masked to their end', (piece) => {
-  expect(withoutPasswords(`${piece.repeat(1e6 / piece.length)} redis://:hush@db`)).not.toContain('hush');
 });
 
 test('the slow log has no passwords', () => {

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { plain } from '../../../base/format.ts';
-import { withoutPasswords } from '../../../base/passwords.ts';
+import { redactSql } from '../../../base/redact/sql.ts';
 import type { Access } from '../../../engine/types.ts';
 import { textOf, textOrNull } from '../../kit/fields.ts';
 import { leaveIt, previewOf, refusal } from '../../kit/preview.ts';
@@ -49,7 +49,7 @@ export const endSession: Action = {
     return previewOf({
       effects: [
         `${plain(textOf(row.user))} is connected to ${plain(textOf(row.database))}${called}, since ${textOf(row.since)} UTC.`,
-        ...(runs === null ? [] : [`To cancel ends this with an error: ${plain(withoutPasswords(runs))}`]),
+        ...(runs === null ? [] : [`To cancel ends this with an error: ${plain(redactSql(runs, true))}`]),
         'To end the session undoes its open transaction; its client has to connect anew.',
       ],
       literal: [

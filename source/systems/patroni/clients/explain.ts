@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import { withoutPasswords } from '../../../base/passwords.ts';
+import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
 import type { Access } from '../../../engine/types.ts';
 import { keepConnection, subjectOf } from '../../kit/connection.ts';
 import { codeOf, failure } from '../../kit/failures.ts';
@@ -7,10 +7,10 @@ import { textOf } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { askPostgresOnce } from '../ask/ask-once.ts';
 import { explainPostgres, openPostgresClient } from '../ask/postgres-client.ts';
+import { isTruncated } from './sessions.ts';
 
-/** A cut falls between characters, so up to four bytes before the limit. */
 const wholeStatement = `
-select statement, octet_length(statement) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4 as cut
+select statement, ${isTruncated('statement')} as cut
 from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
 
 /** The list has the beginning of a long one; the rest is there for as long as the session runs no other. */
@@ -24,7 +24,7 @@ async function statementOf(way: Access, { id, statement }: Session) {
 
 export async function wholeQuery(way: Access, session: Session): Promise<string> {
   const { text, cut } = await statementOf(way, session);
-  return `${withoutPasswords(text)}${cut === null ? '' : `\n… ${cut}`}`;
+  return `${redactSql(text, cut !== null)}${cut === null ? '' : `\n… ${cut}`}`;
 }
 
 const plannable =
@@ -58,12 +58,14 @@ export async function explain(way: Access, session: Session): Promise<string> {
       );
       const values = Array.from({ length: row?.length ?? 0 }, () => 'null').join();
       const lines = await client.query<{ 'QUERY PLAN': string }>(`explain execute explained${values && `(${values})`}`);
-      return withoutPasswords(lines.map((line) => line['QUERY PLAN']).join('\n'));
+      return redactPlan(lines.map((line) => line['QUERY PLAN']).join('\n'), text);
     },
-    explain: (error) =>
-      codeOf(error) === '55P03'
+    explain(error) {
+      if (error instanceof Error) error.message = redactSqlError(error.message, text);
+      return codeOf(error) === '55P03'
         ? new StackError('rejected', 'to plan it would wait for a lock, too')
-        : explainPostgres(error, subject),
+        : explainPostgres(error, subject);
+    },
   });
   return probe.ask().finally(() => probe.close());
 }

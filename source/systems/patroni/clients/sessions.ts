@@ -1,4 +1,4 @@
-import { withoutPasswords } from '../../../base/passwords.ts';
+import { redactSql } from '../../../base/redact/sql.ts';
 import type { Access } from '../../../engine/types.ts';
 import { keepConnection, subjectOf } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
@@ -13,10 +13,15 @@ type Row = {
   readonly age_ms: number | null;
   readonly transaction_ms: number | null;
   readonly partial: boolean | null;
+  readonly truncated: boolean | null;
   readonly since_ms: number | null;
   readonly waits: string | null;
   readonly blocked_by: readonly string[];
 };
+
+/** SQL for whether PostgreSQL may have cut this query text. A cut falls between characters, so up to four bytes before the limit. */
+export const isTruncated = (column: string): string =>
+  `octet_length(${column}) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4`;
 
 /**
  * PostgreSQL 12–18. Who blocks whom is asked only of those who wait, since it stops the lock manager for a moment (its manual,
@@ -33,7 +38,7 @@ select pid::text as id, usename as user, datname as database, application_name a
     as since_ms,
   case when state = 'active' and wait_event_type <> 'Client' then wait_event_type || ' ' || wait_event end as waits,
   case when wait_event_type = 'Lock' then pg_blocking_pids(pid)::text[] else '{}' end as blocked_by,
-  left(query, 2000) as query, length(query) > 2000 as partial
+  left(query, 2000) as query, length(query) > 2000 as partial, ${isTruncated('query')} as truncated
 from pg_stat_activity
 where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
 };
@@ -67,6 +72,6 @@ const sessionOf = (row: Row): Session => ({
   sinceMs: Math.max(0, row.since_ms ?? 0),
   waits: row.waits,
   blockedBy: [...new Set(row.blocked_by)],
-  query: withoutPasswords(row.query ?? ''),
+  query: redactSql(row.query ?? '', row.partial === true || row.truncated === true),
   statement: { text: row.query ?? '', partial: row.partial === true },
 });

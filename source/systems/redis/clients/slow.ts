@@ -1,5 +1,5 @@
 import { hostOf } from '../../../base/members.ts';
-import { withoutPasswords } from '../../../base/passwords.ts';
+import { redactRedisCommand } from '../../../base/redact/arguments.ts';
 import { listOf, numberOf, textOf } from '../../kit/fields.ts';
 import type { Slow } from '../../kit/sessions.ts';
 import type { Open } from '../../system.ts';
@@ -16,15 +16,8 @@ export const parseSlowLog = (reply: unknown): readonly Slow[] =>
       id: String(id),
       at: numberOf(at) * 1_000,
       tookMs: numberOf(took) / 1_000,
-      command: commandOf(listOf(words).map(textOf)),
+      command: redactRedisCommand(listOf(words).map(textOf)),
       address: hostOf(textOf(address)),
       application: textOf(name).slice(0, 200),
     };
   });
-
-function commandOf(words: readonly string[]): string {
-  const auth = words.findIndex((word) => /^(auth2?|setuser)$/i.test(word));
-  const isSecret = (index: number): boolean =>
-    (auth >= 0 && index > auth) || /(pass|passw(or)?d|masterauth|secret|token)$/i.test(words[index - 1] ?? '');
-  return words.map((word, index) => (isSecret(index) ? '…' : withoutPasswords(word))).join(' ');
-}

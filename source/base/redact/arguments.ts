@@ -1,0 +1,44 @@
+/** Removes possible secrets from commands that consist of arguments: those of Redis and of the shell. */
+import { mentionsSecret } from './secret-words.ts';
+
+/** Keeps a plain name, and the name in `NAME=value` or `token:value`. Structured text that mentions a secret is hidden whole. */
+function redactArgument(argument: string): string {
+  const text = withoutUrlPassword(argument);
+  if (!mentionsSecret(text)) return text;
+  const [head = ''] = text.split(/[\s'"{\\]/, 1);
+  const names = head.split(/(?<=[=:])/);
+  const index = names.findIndex(mentionsSecret);
+  if (/[=:]$/.test(names[index] ?? '')) return `${names.slice(0, index + 1).join('')}…`;
+  return head === text ? text : '…';
+}
+
+/** Up to the last `@`, because people leave `/` and `@` in passwords unescaped. */
+function withoutUrlPassword(text: string): string {
+  const scheme = text.indexOf('://');
+  const [colon, at] = [text.indexOf(':', scheme + 1), text.lastIndexOf('@')];
+  return scheme >= 0 && colon >= 0 && colon < at ? `${text.slice(0, colon + 1)}…${text.slice(at)}` : text;
+}
+
+/** Hides every argument after one that mentions a secret, the rules of ACL SETUSER, and the arguments of scripts. */
+export function redactRedisCommand(words: readonly string[]): string {
+  const marked = words.findIndex((word) => mentionsSecret(word) || /^setuser$/i.test(word));
+  // EVAL script numkeys key… arg…; EVALSHA and FCALL likewise.
+  const lastKey = /^(eval|fcall)/i.test(words[0] ?? '') ? 2 + (Number(words[2]) || 0) : words.length;
+  const lastVisible = Math.min(lastKey, marked < 0 ? words.length : marked);
+  return words.map((word, index) => (index > lastVisible ? '…' : redactArgument(word))).join(' ');
+}
+
+/** A word of the shell with its quoted parts; a quote may be left open. */
+const shellWord = /(?:[^\s'"\\]+|\\.?|'[^']*'?|"(?:[^"\\]+|\\.?)*"?)+/gs;
+/** More than is ever displayed. */
+const maxCommandLength = 4_000;
+
+/** Hides values, quoted SQL that mentions a secret, and the word after an option such as `--password`. */
+export function redactShellCommand(command: string): string {
+  let isValue = false;
+  return command.slice(0, maxCommandLength).replace(shellWord, (word) => {
+    const visible = isValue ? '…' : redactArgument(word);
+    isValue = /^[\w-]+$/.test(word) && mentionsSecret(word);
+    return visible;
+  });
+}

@@ -1,0 +1,81 @@
+/** A tokeniser for PostgreSQL's lexical structure (its manual, section 4.1). It accepts any text, in linear time. */
+
+export type SqlToken = {
+  readonly kind: 'space' | 'comment' | 'string' | 'identifier' | 'word' | 'number' | 'parameter' | 'symbol';
+  readonly text: string;
+  /** It has no certain end, and so takes the rest of the text. */
+  readonly isOpen: boolean;
+};
+
+/** Returns the index after the token whose opening delimiter ends at `from`, or -1. */
+type FindEnd = (sql: string, from: number, opening: string) => number;
+
+/** In order of precedence. PostgreSQL treats every non-ASCII character as a letter (src/backend/parser/scan.l). */
+const rules: readonly (readonly [SqlToken['kind'], RegExp, FindEnd?])[] = [
+  ['space', /[ \t\n\r\f\v]+/y],
+  ['comment', /--[^\n\r]*/y],
+  ['comment', /\/\*/y, endOfComment],
+  ['string', /(?:[ebxn]|u&)?'/iy, endOfString],
+  ['string', /\$(?:[A-Za-z_\x80-\uffff][\w\x80-\uffff]*)?\$/y, endOfDollarQuote],
+  ['identifier', /(?:u&)?"/iy, endOfIdentifier],
+  ['word', /[A-Za-z_\x80-\uffff][\w$\x80-\uffff]*/y],
+  ['number', /\.?\d[\w.]*/y],
+  ['parameter', /\$\d+/y],
+  ['symbol', /[\s\S]/y],
+];
+
+/** The texts of the tokens, joined, are the input. */
+export function tokenizeSql(sql: string): readonly SqlToken[] {
+  const tokens: SqlToken[] = [];
+  for (let start = 0; start < sql.length; ) {
+    for (const [kind, opening, findEnd] of rules) {
+      opening.lastIndex = start;
+      if (!opening.test(sql)) continue;
+      const end = findEnd?.(sql, opening.lastIndex, sql.slice(start, opening.lastIndex)) ?? opening.lastIndex;
+      const text = sql.slice(start, end < 0 ? undefined : end);
+      tokens.push({ kind, text, isOpen: end < 0 });
+      start += text.length;
+      break;
+    }
+  }
+  return tokens;
+}
+
+/**
+ * Outside E'', the meaning of `\'` depends on the session's standard_conforming_strings, which we cannot see, and on whether the
+ * string continues an E'' on the line before. Such a string has no certain end.
+ */
+function endOfString(sql: string, from: number, opening: string): number {
+  const hasEscapes = /^e/i.test(opening);
+  for (let at = from; at < sql.length; at++) {
+    if (sql[at] === '\\') {
+      if (sql[++at] === "'" && !hasEscapes) return -1;
+    } else if (sql[at] === "'" && sql[++at] !== "'") return at;
+  }
+  return -1;
+}
+
+function endOfIdentifier(sql: string, from: number): number {
+  for (let at = from; at < sql.length; at++) if (sql[at] === '"' && sql[++at] !== '"') return at;
+  return -1;
+}
+
+function endOfDollarQuote(sql: string, from: number, tag: string): number {
+  // A tag has no `$` inside, so each comparison stops at the next one.
+  for (let at = sql.indexOf('$', from); at >= 0; at = sql.indexOf('$', at + 1)) {
+    if (sql.startsWith(tag, at)) return at + tag.length;
+  }
+  return -1;
+}
+
+/** Block comments nest. */
+function endOfComment(sql: string, from: number): number {
+  const delimiter = /\/\*|\*\//g;
+  delimiter.lastIndex = from;
+  for (let depth = 1; depth > 0; ) {
+    const found = delimiter.exec(sql);
+    if (found === null) return -1;
+    depth += found[0] === '/*' ? 1 : -1;
+  }
+  return delimiter.lastIndex;
+}

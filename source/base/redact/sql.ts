@@ -1,0 +1,119 @@
+/**
+ * Removes possible secrets from SQL. Only a parser with the catalogue could tell which value goes to which column, so a statement
+ * that may involve a secret loses all its values. Other statements lose the strings whose purpose they do not state.
+ */
+import { mentionsSecret, separateWords } from './secret-words.ts';
+import { type SqlToken, tokenizeSql } from './sql-tokens.ts';
+
+/** Keys, hashes, connection strings, URLs, shell commands, and Unicode escapes, which could spell any name. */
+const sqlHints =
+  /(?<![a-z])(?:key|hash|salt|md5|sha\d+|digest|hmac|scram|dblink|conninfo|connection|dsn|program)(?![a-z])|:\/\/|u&["']/i;
+const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(separateWords(text));
+
+/** Parentheses after any other name may hold the arguments of `login('ann', '…')`. */
+const transparent = new Set(
+  `all and any array as between by case cast check coalesce current_setting currval date_part date_trunc default distinct else except
+  exists extract filter from greatest having ilike in intersect join lateral least like lower materialized nextval not nullif on or
+  over returning select set setval some then to to_char to_date to_timestamp union upper using values when where`.split(
+    /\s+/,
+  ),
+);
+
+/** `isTruncated`: the missing part may be what names the secret. */
+export function redactSql(sql: string, isTruncated = false): string {
+  const hidesAll = isSensitive(sql);
+  if (!hidesAll && !/['$]/.test(sql)) return sql;
+  return redactTokens(tokenizeSql(sql), hidesAll, isTruncated);
+}
+
+/** A plan repeats the values of its statement, often without the words that marked them. */
+export function redactPlan(plan: string, statement: string): string {
+  const tokens = tokenizeSql(plan);
+  // Capitalised words are EXPLAIN's own, as in "Hash Join" and "Sort Key".
+  const names = tokens.filter(({ kind, text }) => kind !== 'word' || !/^[A-Z]/.test(text)).map(({ text }) => text);
+  return redactTokens(tokens, isSensitive(names.join('')) || redactSql(statement) !== statement, false);
+}
+
+/** PostgreSQL's messages quote the offending part of a statement: `invalid input syntax for type integer: "…"`. */
+export function redactSqlError(message: string, statement: string): string {
+  const visible = redactSql(statement);
+  const [start = '', ...pieces] = message.split('"');
+  const isVisible = (piece: string, index: number): boolean => index % 2 === 1 || visible.includes(piece);
+  return visible === statement || pieces.every(isVisible) ? message : `${start}"…"`;
+}
+
+const isName = (token: SqlToken | undefined): token is SqlToken =>
+  token?.kind === 'word' || token?.kind === 'identifier';
+const lower = (token: SqlToken | undefined): string => token?.text.toLowerCase() ?? '';
+
+function redactTokens(tokens: readonly SqlToken[], hidesAll: boolean, isTruncated: boolean): string {
+  const code = tokens.filter(({ kind }) => kind !== 'space' && kind !== 'comment');
+  const hidesStrings = hidesAll || isTruncated || tokens.at(-1)?.isOpen === true || hasInsertWithoutColumns(code);
+  const hidden = new Set([
+    ...(hidesStrings ? code.filter(({ kind }) => kind === 'string') : opaqueStrings(code)),
+    ...(hidesAll ? [...secretNumbers(code), ...misquotedSecrets(code)] : []),
+    ...(hidesAll ? tokens.filter(({ kind }) => kind === 'comment') : []),
+  ]);
+  return tokens.map((token) => (hidden.has(token) ? placeholderFor(token) : token.text)).join('');
+}
+
+function placeholderFor({ kind, text }: SqlToken): string {
+  if (kind === 'comment') return text.startsWith('--') ? '-- …' : '/* … */';
+  return kind === 'string' ? "'…'" : '…';
+}
+
+function hasInsertWithoutColumns(code: readonly SqlToken[]): boolean {
+  let awaitsColumns = false;
+  return code.some((token, index) => {
+    const isSource = (word: string): boolean => ['values', 'select', 'with'].includes(word);
+    if (lower(token) === 'insert') awaitsColumns = true;
+    else if (token.text === '(' && isName(code[index + 1]) && !isSource(lower(code[index + 1]))) awaitsColumns = false;
+    return awaitsColumns && isSource(lower(token));
+  });
+}
+
+/** Arguments of functions, procedures and prepared statements, and strings that hold code with strings of its own. */
+function* opaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
+  const isInCall: boolean[] = [];
+  for (const [index, token] of code.entries()) {
+    const before = code[index - 1];
+    const isInside = isInCall.at(-1) === true;
+    if (token.text === '(') isInCall.push(isInside || (isName(before) && !transparent.has(lower(before))));
+    else if (token.text === ')') isInCall.pop();
+    else if (token.kind === 'string' && (isInside || hasNestedString(token.text))) yield token;
+  }
+}
+
+function hasNestedString(literal: string): boolean {
+  const delimiter = literal.startsWith('$') ? '$' : "'";
+  const body = literal.slice(literal.indexOf(delimiter, delimiter === '$' ? 1 : 0) + 1, -1);
+  // The closing tag of a dollar quote leaves one `$` in `body`; one apostrophe, as in O''Brien, makes no string.
+  return /'[^']+'|\$\w*\$./s.test(body);
+}
+
+/** PINs and codes. Short numbers stay, as do limits and those compared with a harmless name: `id = 4711`, `rows=1200`. */
+const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
+  code.filter(({ kind, text }, index) => {
+    if (kind !== 'number' || text.length < 3) return false;
+    const [name, before] = [code[index - 2], code[index - 1]];
+    if (['limit', 'offset'].includes(lower(before))) return false;
+    return !(before?.text === '=' && isName(name) && /(?:^"?|_)(?:id|cost|rows|width)"?$/i.test(name.text));
+  });
+
+/** A failed statement stays in pg_stat_activity too: `password "hunter2"`, `password = hunter2`. */
+function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
+  const isAboutRole = code.some(
+    (token, index) => ['create', 'alter'].includes(lower(code[index - 1])) && ['role', 'user'].includes(lower(token)),
+  );
+  for (const [index, token] of code.entries()) {
+    if (!isName(token) || ['(', '.'].includes(code[index + 1]?.text ?? '')) continue;
+    if (['null', 'default', 'true', 'false', 'case'].includes(lower(token))) continue;
+    const isAssigned = code[index - 1]?.text === '=';
+    const name = code[index - (isAssigned ? 2 : 1)];
+    if (!isName(name)) continue;
+    const isValue = isAssigned
+      ? mentionsSecret(name.text)
+      : lower(name) === 'password' && (isAboutRole || token.kind === 'identifier');
+    if (isValue) yield token;
+  }
+}
