@@ -23,4 +23,13 @@ export const proxyCases: readonly Case[] = [
       Object.assign(facts.seen?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({ poolSize: 80 })] });
     },
   ),
+  one(
+    'pgbouncer.slow-reconnect',
+    'the default connect timeout',
+    ['warning', 'pgbouncer', /^server_connect_timeout is 15 s: /],
+    (facts) => {
+      const reconnect = { connectTimeoutMs: 15_000, loginRetryMs: 1_000 };
+      Object.assign(facts.seen?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({}, { reconnect })] });
+    },
+  ),
 ];

@@ -9,6 +9,8 @@ export type PgbouncerPool = {
   readonly waitedMs: number;
   /** Connections to the database, used or not. */
   readonly servers: number;
+  /** In session mode, the clients that keep a server connection until they disconnect. Absent in other modes. */
+  readonly sessionClients?: number;
 };
 
 export type PgbouncerDatabase = {
@@ -20,9 +22,16 @@ export type PgbouncerDatabase = {
   readonly poolSize: number;
 };
 
+/** `server_connect_timeout` and `server_login_retry`: how long a pool waits after an attempt that hangs, and one that fails. */
+export type ReconnectSettings = { readonly connectTimeoutMs: number; readonly loginRetryMs: number };
+
 export type PgbouncerClaim = {
-  /** All of it is. */
+  /** It reports a global pause or suspension. */
   readonly paused: boolean;
+  /** This version does not report a global pause, so `paused` proves nothing. */
+  readonly isGlobalPauseUnknown?: true;
+  /** Absent in older recordings. */
+  readonly reconnect?: ReconnectSettings;
   readonly databases: readonly PgbouncerDatabase[];
   readonly pools: readonly PgbouncerPool[];
   /** How many connections go where, by address and port. */
@@ -32,15 +41,22 @@ export type PgbouncerClaim = {
 /** Its console is a database of its own; what is in there is nobody's data. */
 export const consoleDatabase = 'pgbouncer';
 
-export type Answers = Readonly<Record<'databases' | 'pools' | 'servers' | 'state', readonly Fields[]>>;
+export type Answers = Readonly<Record<'databases' | 'pools' | 'servers', readonly Fields[]>> & {
+  /** null: this version has no SHOW STATE. */
+  readonly state: readonly Fields[] | null;
+  readonly config?: readonly Fields[];
+};
 
 /** What `SHOW` answers, by column names, of which versions have more or fewer (pgbouncer.org/usage.html, "Show commands"). */
-export function parsePgbouncer({ databases, pools, servers, state }: Answers): PgbouncerClaim {
+export function parsePgbouncer({ databases, pools, servers, state, config = [] }: Answers): PgbouncerClaim {
   const ours = (row: Fields) => row.database !== consoleDatabase;
   const open = servers.filter((row) => ours(row) && textOf(row.addr) !== '');
   const places = Map.groupBy(open, (row) => `${textOf(row.addr)}:${textOf(String(row.port ?? ''))}`);
+  const reconnect = reconnectSettings(config);
   return {
-    paused: state.some((row) => row.key === 'paused' && row.value === 'yes'),
+    paused: (state ?? []).some((row) => (row.key === 'paused' || row.key === 'suspended') && row.value === 'yes'),
+    ...(state === null ? { isGlobalPauseUnknown: true } : {}),
+    ...(reconnect === null ? {} : { reconnect }),
     databases: databases
       .filter((row) => row.name !== consoleDatabase)
       .map((row) => ({
@@ -60,7 +76,15 @@ export function parsePgbouncer({ databases, pools, servers, state }: Answers): P
         (sum, name) => sum + numberOf(row[name]),
         0,
       ),
+      ...(row.pool_mode === 'session' ? { sessionClients: numberOf(row.sv_active) } : {}),
     })),
     open: Object.fromEntries([...places].map(([place, rows]) => [place, rows.length])),
   };
+}
+
+/** SHOW CONFIG gives times in seconds, possibly with a fraction. */
+function reconnectSettings(config: readonly Fields[]): ReconnectSettings | null {
+  const ms = (key: string): number => Math.round(1_000 * Number(config.find((row) => row.key === key)?.value));
+  const [connectTimeoutMs, loginRetryMs] = [ms('server_connect_timeout'), ms('server_login_retry')];
+  return Number.isNaN(connectTimeoutMs + loginRetryMs) ? null : { connectTimeoutMs, loginRetryMs };
 }

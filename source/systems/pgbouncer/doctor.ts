@@ -1,3 +1,4 @@
+import { duration } from '../../base/format.ts';
 import type { Check } from '../kit/check.ts';
 import { claimsOf } from '../kit/facts-seen.ts';
 import type { Examination } from '../system.ts';
@@ -6,6 +7,9 @@ const docs = 'https://www.pgbouncer.org/config.html';
 
 /** Kept free for superusers, unless it is set otherwise (PostgreSQL, superuser_reserved_connections). */
 const reserved = 3;
+
+/** A switchover takes less, so a longer wait would be most of the outage. */
+const maxReconnectMs = 5_000;
 
 const checks: readonly Check[] = [
   {
@@ -25,6 +29,29 @@ const checks: readonly Check[] = [
         if (wanted <= most - reserved) return [];
         const text = `its ${pools.length} pools may open ${wanted} connections, and the database takes ${most}, ${reserved} of them for superusers`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW POOLS and SHOW DATABASES' }];
+      });
+    },
+  },
+  {
+    id: 'pgbouncer.slow-reconnect',
+    area: 'pgbouncer',
+    what: 'pools reconnect soon after a failover',
+    why: 'A pool opens one connection at a time, so one attempt that hangs or fails during a failover blocks all its clients.',
+    mend: 'Set server_connect_timeout = 3 and server_login_retry = 1 in pgbouncer.ini, then run RELOAD.',
+    source: `${docs}#server_connect_timeout; tried with PgBouncer 1.24 before HAProxy 3.0`,
+    find(facts) {
+      if (!facts.seen?.snapshot.patroni?.length) return [];
+      return claimsOf(facts, 'pgbouncer').flatMap(({ member, claim: { reconnect } }) => {
+        if (reconnect === undefined) return [];
+        // A timeout of 0 is disabled (src/janitor.c, pool_server_maint).
+        const slow = Object.entries({
+          server_connect_timeout: reconnect.connectTimeoutMs || Number.POSITIVE_INFINITY,
+          server_login_retry: reconnect.loginRetryMs,
+        }).filter(([, ms]) => ms > maxReconnectMs);
+        if (slow.length === 0) return [];
+        const values = slow.map(([name, ms]) => `${name} is ${Number.isFinite(ms) ? duration(ms) : 'disabled'}`);
+        const text = `${values.join(' and ')}: its clients can wait that long after the database is back`;
+        return [{ level: 'warning' as const, subject: member, text, how: 'SHOW CONFIG' }];
       });
     },
   },

@@ -4,6 +4,7 @@ import type { PgbouncerClaim } from './claim.ts';
 import { pgbouncerFigures } from './figures.ts';
 import { pgbouncerFinding } from './find.ts';
 import { pgbouncerPane } from './pane.ts';
+import { predictPgbouncer } from './predict.ts';
 import { assessPgbouncer, type PgbouncerReport } from './rules.ts';
 
 type Pgbouncer = { claims: { pgbouncer: PgbouncerClaim }; report: PgbouncerReport };
@@ -22,6 +23,7 @@ export const pgbouncer: System<Pgbouncer> = {
   writes: {
     through: 'patroni',
     ways: async (proxies, direct) => (await import('./through.ts')).waysThrough(proxies, direct),
+    predict: predictPgbouncer,
   },
   operations: async () => (await import('./operations.ts')).operations,
   doctor: async () => (await import('./doctor.ts')).examination,

@@ -1,0 +1,74 @@
+import { StackError } from '../../base/errors.ts';
+import type { Access, Endpoint } from '../../engine/types.ts';
+import { type Connection, subjectOf } from '../kit/connection.ts';
+import { withinDeadline } from '../kit/deadline.ts';
+import { failure, socketFailure } from '../kit/failures.ts';
+import { type Fields, textOf } from '../kit/fields.ts';
+import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import { consoleDatabase, type PgbouncerClaim, parsePgbouncer } from './claim.ts';
+
+/** A connection to the admin console, which takes simple queries only, one at a time. */
+export type AdminConsole = Connection & {
+  run(command: string): Promise<readonly Fields[]>;
+  read(): Promise<PgbouncerClaim>;
+};
+
+/** SHOW CONFIG has about a hundred rows and rarely changes. */
+const configMaxAgeMs = 30_000;
+const commandTimeoutMs = 5_000;
+
+export function openConsole(access: Access, endpoint: Endpoint): AdminConsole {
+  const client = openPostgresClient(endpoint, {
+    credentials: access.credentials,
+    database: consoleDatabase,
+    pooled: true,
+  });
+  const run = (command: string) => client.query<Fields>(command);
+  let hasState: boolean | undefined;
+  let config: { readonly rows: readonly Fields[]; readonly at: number } | undefined;
+  return {
+    run,
+    async read() {
+      hasState ??= hasShowState(textOf((await run('show version'))[0]?.version));
+      if (config === undefined || performance.now() - config.at > configMaxAgeMs) {
+        config = { rows: await run('show config'), at: performance.now() };
+      }
+      return parsePgbouncer({
+        databases: await run('show databases'),
+        pools: await run('show pools'),
+        servers: await run('show servers'),
+        state: hasState ? await run('show state') : null,
+        config: config.rows,
+      });
+    },
+    close: () => client.close(),
+  };
+}
+
+/** SHOW STATE came with 1.19; older versions log it as an error. Before 1.12, SHOW VERSION returns no row (NEWS.md). */
+function hasShowState(version: string): boolean {
+  const [, major = 0, minor = 0] = /(\d+)\.(\d+)/.exec(version)?.map(Number) ?? [];
+  return major > 1 || minor >= 19;
+}
+
+/** Runs `work` on a new console connection, within a timeout. @throws StackError */
+export async function withConsole<T>(
+  access: Access,
+  work: (admin: AdminConsole) => Promise<T>,
+  { timeoutMs = commandTimeoutMs, signal }: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
+): Promise<T> {
+  const subject = subjectOf(access.member.name, access.endpoint);
+  if (access.endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+  if (signal?.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
+  const admin = openConsole(access, access.endpoint);
+  try {
+    return await withinDeadline(work(admin), timeoutMs, subject, signal);
+  } catch (error) {
+    throw error instanceof StackError ? error : (explainPostgres(error, subject) ?? socketFailure(subject, error));
+  } finally {
+    admin.close();
+  }
+}
+
+/** The pooler's state at this moment. @throws StackError */
+export const readState = (access: Access): Promise<PgbouncerClaim> => withConsole(access, (admin) => admin.read());
