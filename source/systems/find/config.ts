@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
 import { environmentOf } from '../../engine/processes.ts';
@@ -5,6 +6,7 @@ import type { Certificate, ContainerDetails, Engine } from '../../engine/types.t
 import { bare, commandsOf } from './command.ts';
 import { onceEachStart } from './each-start.ts';
 import type { CertificateFiles, Finding } from './finding.ts';
+import { readServers, type Servers } from './server-trust.ts';
 
 /** How a member was configured, from everything that can be read from outside. Holds secrets. */
 export type MemberConfig = {
@@ -16,12 +18,17 @@ export type MemberConfig = {
   readonly file: Readonly<Record<string, unknown>> | null;
   /** Certificates that its configuration has, for a client to show. */
   readonly certificates?: Readonly<Partial<Record<'own' | 'postgres', Certificate>>>;
+  readonly servers?: Servers;
   /** Where somebody listens in its container; left out where the configuration names the port. */
   readonly listening?: readonly number[];
 };
 
 /** A file's text from the container; null where there is none. */
-export type ReadFile = (path: string) => Promise<string | null>;
+export type ReadFile = {
+  (path: string): Promise<string | null>;
+  /** The names in a folder; none where there is no such folder. */
+  list?(path: string): Promise<readonly string[]>;
+};
 
 type Configs = ReturnType<typeof onceEachStart<MemberConfig, [Finding]>>;
 /** Several systems may run in one container, each with its own. */
@@ -60,9 +67,14 @@ async function load(engine: Engine, details: ContainerDetails, finding: Finding)
   // What lies in memory (tmpfs), as a file that was made at the start may, only the container itself can read.
   const read: ReadFile = async (path) =>
     (await engine.readFile(details.container.id, path).catch(unlessRefused)) ??
-    (details.pid !== null && named.includes(path)
-      ? readInside(engine, details.container.id, path).catch(unlessRefused)
+    (details.pid !== null && (named.includes(path) || named.includes(`"${posix.dirname(path)}"`))
+      ? runInside(engine, details.container.id, ['cat', path]).catch(unlessRefused)
       : null);
+  read.list = async (path) => {
+    const names = (await engine.listFolder?.(details.container.id, path).catch(unlessRefused)) ?? [];
+    if (names.length > 0 || details.pid === null) return names;
+    return (await runInside(engine, details.container.id, ['ls', `${path}/`]).catch(unlessRefused))?.split('\n') ?? [];
+  };
   const configured = await configFrom(details.env, details, finding, read);
   const env = isToldAll(configured, details, finding)
     ? null
@@ -80,7 +92,10 @@ async function load(engine: Engine, details: ContainerDetails, finding: Finding)
     ...(await certificateIn('own', own, read)),
     ...(await certificateIn('postgres', postgres, read)),
   };
-  return { ...config, ...listening, ...(Object.keys(certificates).length > 0 ? { certificates } : {}) };
+  // The shipped stack has no TLS, and each file costs the engine some 45 ms.
+  const files = isShipped(details.labels) ? undefined : await finding.serverFiles?.(config, read);
+  const servers = files === undefined ? {} : { servers: await readServers(files, read) };
+  return { ...config, ...listening, ...servers, ...(Object.keys(certificates).length > 0 ? { certificates } : {}) };
 }
 
 async function certificateIn(
@@ -154,8 +169,8 @@ async function withSecrets(word: string, read: ReadFile): Promise<string> {
   return whole === undefined || text === null ? word : word.replace(whole, () => text.trimEnd());
 }
 
-async function readInside({ control }: Engine, id: string, path: string): Promise<string | null> {
-  const { exitCode, output } = await control.command(id, ['cat', path], { user: '0' });
+async function runInside({ control }: Engine, id: string, argv: readonly string[]): Promise<string | null> {
+  const { exitCode, output } = await control.command(id, argv, { user: '0' });
   return exitCode === 0 ? output : null;
 }
 

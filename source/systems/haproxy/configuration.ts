@@ -1,3 +1,4 @@
+import type { ServerFiles } from '../find/finding.ts';
 import { portOf } from '../find/ports.ts';
 
 /**
@@ -12,6 +13,8 @@ export type HaproxyConfiguration = {
 export type StatsDoor = {
   readonly port: number;
   readonly tls: boolean;
+  /** The `crt` and `ca-file` of its `bind`, where it names a CA. */
+  readonly files?: ServerFiles;
   /** `/`, `/haproxy?stats`. */
   readonly uri: string;
   readonly username: string | null;
@@ -109,7 +112,9 @@ function doorOf({ lines }: Section): StatsDoor | null {
   const port = portOf(bind[1]?.split(',')[0]);
   if (port === null) return null;
   const [, username = null, password = null] = /^([^:]*):(.*)$/.exec(after('auth') ?? '') ?? [];
-  return { port, tls: bind.includes('ssl'), uri: after('uri') ?? '/haproxy?stats', username, password };
+  const bound = (name: string) => (bind.includes(name) ? (bind[bind.indexOf(name) + 1] ?? null) : null);
+  const files = bound('ca-file') === null ? {} : { files: { cert: bound('crt'), clientCa: bound('ca-file') } };
+  return { port, tls: bind.includes('ssl'), ...files, uri: after('uri') ?? '/haproxy?stats', username, password };
 }
 
 function routeOf({ name, kind, lines }: Section, all: readonly Section[]): RouteConfiguration {

@@ -1,6 +1,6 @@
 import { absolute, firstOf } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
-import { type HaproxyConfiguration, parseHaproxy } from './configuration.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
 
 export const haproxyFinding: Finding = {
   runs: ({ program }) => program === 'haproxy' || program === 'haproxy-systemd-wrapper',
@@ -9,10 +9,11 @@ export const haproxyFinding: Finding = {
   async file({ args, env }, read) {
     const named = args.flatMap((word, at) => (word === '-f' || word === '--' ? absolute(args[at + 1]) : []));
     const text = await firstOf(named.length > 0 ? named : usual, read);
-    return text === null ? null : parseHaproxy(text, env);
+    return text === null ? null : (await import('./configuration.ts')).parseHaproxy(text, env);
   },
   names: () => [],
   port: 8404,
+  serverFiles: async ({ file }) => ({ own: (file as HaproxyConfiguration | null)?.stats?.files ?? null }),
   door({ file }) {
     // What `file` above has made, or nothing.
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;

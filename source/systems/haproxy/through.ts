@@ -1,5 +1,6 @@
 import type { Access } from '../../engine/types.ts';
 import { endpointOf } from '../find/endpoints.ts';
+import { throughProxy } from '../find/ssl-policy.ts';
 import type { Asked } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
@@ -17,7 +18,8 @@ export async function waysThrough(proxies: readonly Asked[], direct: readonly Ac
           Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
       );
       if (route?.port == null || postgres === null) return [];
-      return [{ ...access, postgres: { ...postgres, endpoint: await endpointOf(engine, details, route.port) } }];
+      const endpoint = throughProxy(await endpointOf(engine, details, route.port), access, direct);
+      return [{ ...access, postgres: { ...postgres, endpoint } }];
     }),
   );
   return ways.flat();

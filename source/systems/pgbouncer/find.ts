@@ -1,4 +1,4 @@
-import { absolute, firstOf } from '../find/config.ts';
+import { absolute, firstOf, textAt } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import { wholeNumber } from '../find/ports.ts';
 import { parseIni, parseUsers } from './configuration.ts';
@@ -18,6 +18,13 @@ export const pgbouncerFinding: Finding = {
   },
   names: () => [],
   port: 6432,
+  speaksPostgres: true,
+  async serverFiles({ file }) {
+    const at = (name: string) => textAt(file, `client_tls_${name}`);
+    return {
+      own: (at('sslmode') ?? 'disable') === 'disable' ? null : { cert: at('cert_file'), clientCa: at('ca_file') },
+    };
+  },
   door({ env, file }) {
     const users = (file?.users ?? {}) as Readonly<Record<string, string>>;
     const listed = [file?.admin_users ?? env.ADMIN_USERS, file?.stats_users ?? env.STATS_USERS];
