@@ -13,7 +13,7 @@ export async function openLedger(system: Measured, options: LedgerOptions): Prom
 
 /**
  * The ledger of a proxy: written through its members, kept by the system behind, and read from there. null: it passes no writes
- * on, as far as can be told.
+ * on, as far as can be told. @throws StackError if the proxy refuses the connection
  */
 export async function openLedgerThrough(
   proxy: Measured,
@@ -29,16 +29,29 @@ export async function openLedgerThrough(
   const access = (await passing(proxy)?.ways(proxies, direct)) ?? [];
   if (access.length === 0) return null;
   const run = runOf(proxy, options.run);
-  const [kept, sent] = [await openStore(proxy, run, direct), await openStore(proxy, run, access)];
-  return keepLedger(
+  const sent = await openStore(proxy, run, access);
+  const database = await sent.database?.();
+  const kept = await openStore(proxy, run, inDatabase(direct, database));
+  const ledger = keepLedger(
     { ...kept, system: proxy, spread: true, passes: true, connect: sent.connect },
     { ...options, access },
   );
+  return database === undefined ? ledger : { ...ledger, database };
 }
 
+const inDatabase = (access: readonly Access[], database: string | undefined): readonly Access[] =>
+  access.map((one) =>
+    database === undefined || one.postgres === null ? one : { ...one, postgres: { ...one.postgres, database } },
+  );
+
 /** Removes what a run left behind, without a ledger: after our own death. Safe to do twice. @throws StackError */
-export async function cleanLedger(system: Measured, run: string, access: readonly Access[]): Promise<void> {
-  await (await openStore(system, run, ofSystem(system, access))).clean();
+export async function cleanLedger(
+  system: Measured,
+  run: string,
+  access: readonly Access[],
+  database?: string,
+): Promise<void> {
+  await (await openStore(system, run, inDatabase(ofSystem(system, access), database))).clean();
 }
 
 /** The run by which a ledger's ids are kept: what is written through a proxy lies beside what is written past it. */
@@ -46,7 +59,7 @@ export const runOf = (system: Measured, run: string): string =>
   passing(system) === null ? run : `${run}${system}`.slice(-48);
 
 async function openStore(system: Measured, run: string, access: readonly Access[]): Promise<LedgerStore> {
-  // It becomes part of a table's name, which PostgreSQL cuts at 63 bytes, and is read from a file.
+  // It is read from a file, and becomes part of keys and table names.
   if (!/^[a-z0-9]{1,48}$/i.test(run)) throw new StackError('internal', `not a run's name: ${run}`);
   return (await writesOf(system).ledger())(access, run);
 }

@@ -50,7 +50,7 @@ const undos: Readonly<Record<Undo['op'], Check>> = {
     patch: shape({ synchronous_node_count: (value) => value === null || number(value) }),
   }),
   system: shape({ system: text, action: text, name: text, data: isObject }),
-  'clean-ledger': shape({ name: text, run: text, system: text }),
+  'clean-ledger': shape({ name: text, run: text, system: text, database: textOrMissing }),
 };
 const undo: Check = (value) => {
   if (!isObject(value) || typeof value.op !== 'string' || !Object.hasOwn(undos, value.op)) return false;
@@ -67,6 +67,7 @@ const entry = shape({
   createdAt: number,
   deadlineAt: number,
   undo: listOf(undo),
+  failure: textOrMissing,
   owner: shape({ pid: number, startedAt: text }),
 });
 

@@ -22,12 +22,12 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
         if (settle === undefined) throw new StackError('internal', `nobody here knows how to do ${undo.op}`);
         return settle(undo as never, await survey(project));
       },
-      cleanLedger: async ({ system, run, name }) => {
+      cleanLedger: async ({ system, run, name, database }) => {
         const access = await survey(project);
         // Nothing is broken by it, and else every later command would tell of it.
         if (access.length === 0) return `${name} given up, since the stack is gone`;
         const { cleanLedger } = await import('../ledgers.ts');
-        await cleanLedger(system, run, access);
+        await cleanLedger(system, run, access, database);
         return `${name} removed`;
       },
     });

@@ -1,102 +1,77 @@
-import type { Answer } from '../kit/drills/ledger-store.ts';
-import { codeOf } from '../kit/failures.ts';
-import type { BeatAnswer, OpenBeatLine, OpenProof } from '../kit/heartbeat.ts';
+import type { BeatAnswer, BeatLine, OpenBeatLine, OpenProof } from '../kit/heartbeat.ts';
 import type { PostgresClient } from './ask/postgres-client.ts';
-import { classify, isWritable, openClient } from './drills/ledger.ts';
+import { dropLegacyTable, openClient } from './drills/ledger.ts';
+import { isWritable, type Marker, markersOn, type WriteResult } from './markers.ts';
 
-const table = 'paws_top.heartbeat';
-/** Written in place; what stood there is read in the same transaction, so that each write proves the one before. */
-const beat = {
-  name: 'beat',
-  text: `with before as (select beat from ${table} where id = $1)
-    insert into ${table} (id, beat) values ($1, $2) on conflict (id) do update set beat = excluded.beat
-    returning (select beat from before) as before`,
-};
+/** A marker is overwritten in place, so every value must have the same length. */
+const valueDigits = 16;
 
-/** SQLSTATEs, appendix A of PostgreSQL's manual: the schema or table is not there; no privilege; others depend on it. */
-const missing = ['3F000', '42P01'];
-const insufficientPrivilege = '42501';
-const dependentObjects = '2BP01';
-
-/** A row of our own in a table that all paws-top share. */
+/** One marker per paws-top process, `NAME:VALUE`. Each write returns the previous value, which shows whether that write survived. */
 export const openPostgresLine: OpenBeatLine = (way, name) => {
   const client = openClient(way);
-  let warned: string | null = null;
-  client.onWarning((text) => {
-    warned = text;
-  });
+  const markers = markersOn(client);
+  const prefix = `${encodeURIComponent(name)}:`;
 
-  async function write(value: number): Promise<number | null> {
-    const [row] = await client.query<{ before: string | null }>(beat, [name, String(value)]);
-    return row?.before == null ? null : Number(row.before);
+  async function create(text: string): Promise<WriteResult> {
+    const created = await markers.create('heartbeat', text);
+    if (created.outcome !== 'acked') return created;
+    // The write is acknowledged whether or not this succeeds.
+    await markers
+      .list('heartbeat', prefix)
+      .then((own) => makeReadable(client, own))
+      .catch(() => {});
+    return created;
   }
 
   return {
     check: () => isWritable(client),
     async write(value): Promise<BeatAnswer> {
-      warned = null;
-      try {
-        const before = await write(value).catch(async (error: unknown) => {
-          if (!missing.includes(codeOf(error))) throw error;
-          await create(client);
-          return write(value);
-        });
-        // `canceling wait for synchronous replication`: committed there alone.
-        return warned === null ? { outcome: 'acked', before } : { outcome: 'indeterminate', why: warned };
-      } catch (error) {
-        const answer = classify(error);
-        if (answer.outcome === 'acked' || codeOf(error) !== insufficientPrivilege) return answer as BeatAnswer;
-        return { outcome: 'failed', why: answer.why, readOnly: false, forbidden: true };
-      }
+      const text = `${prefix}${String(value).padStart(valueDigits, '0')}`;
+      const replaced = await markers.replace('heartbeat', prefix, text);
+      const result = replaced.previous === null ? await create(text) : replaced;
+      if (result.outcome !== 'acked') return result.isForbidden ? { ...result, forbidden: true } : result;
+      return {
+        outcome: 'acked',
+        before: result.previous == null ? null : Number(result.previous.slice(prefix.length)),
+      };
     },
     async sweep(isLeft) {
-      const rows = await client.query<{ id: string; beat: string }>(`select id, beat from ${table} where id <> $1`, [
-        name,
-      ]);
-      for (const row of rows) {
-        if (await isLeft(row.id, Number(row.beat))) await client.query(`delete from ${table} where id = $1`, [row.id]);
+      for (const marker of await markers.list('heartbeat', '')) {
+        const [owner = '', value] = marker.text.split(':');
+        const isOwn = marker.text.startsWith(prefix);
+        if (!isOwn && (await isLeft(decodeURIComponent(owner), Number(value)))) await markers.delete([marker]);
       }
+      await sweepLegacyTable(client, isLeft);
     },
-    async remove() {
-      await client.query("set lock_timeout = '200ms'");
-      await client.query(`delete from ${table} where id = $1`, [name]);
-      const [row] = await client.query<{ used: boolean }>(`select exists (select from ${table}) as used`);
-      if (row?.used !== false) return;
-      await client.query(`drop table ${table}`);
-      await client.query('drop schema paws_top restrict').catch((error: unknown) => {
-        if (codeOf(error) !== dependentObjects) throw error; // a drill's table
-      });
-    },
+    remove: async () => markers.delete(await markers.list('heartbeat', prefix)),
     isDead: () => client.isDead?.() ?? false,
     onEnd: client.onEnd,
     close: () => client.close(),
   };
 };
 
-async function create(client: PostgresClient): Promise<void> {
-  await client.query('create schema if not exists paws_top');
-  await client.query(`create table if not exists ${table} (id text primary key, beat bigint not null)`);
+/** pg_dump fails on a large object that its role cannot read. GRANT would fire event triggers, so it is skipped where there are any. */
+async function makeReadable(client: PostgresClient, markers: readonly Marker[]): Promise<void> {
+  if ((await client.query("select from pg_catalog.pg_event_trigger where evtenabled <> 'D'")).length > 0) return;
+  for (const { oid } of markers) await client.query(`grant select on large object ${Number(oid)} to public`);
 }
 
-/** A message in the log: as durable as any commit, and nowhere afterwards (PostgreSQL's manual, 9.28.6, since 9.6). */
+/** Version 0.1.0 wrote to a table, which stays if that process is killed. Deleting its rows would be published, so it is only dropped. */
+async function sweepLegacyTable(client: PostgresClient, isLeft: Parameters<BeatLine['sweep']>[0]): Promise<void> {
+  await dropLegacyTable(client, 'heartbeat', async () => {
+    const rows = await client.query<{ id: string; beat: string }>('select id, beat from paws_top.heartbeat');
+    return (await Promise.all(rows.map(({ id, beat }) => isLeft(id, Number(beat))))).every(Boolean);
+  });
+}
+
 export const openPostgresProof: OpenProof = (way) => {
   const client = openClient(way);
-  let warned: string | null = null;
-  client.onWarning((text) => {
-    warned = text;
-  });
   return {
     ready: async () => {
       await client.ready();
       return true;
     },
-    write: () =>
-      client
-        .query("select pg_logical_emit_message(true, 'paws-top', '')")
-        .then(
-          (): Answer => (warned === null ? { outcome: 'acked' } : { outcome: 'indeterminate', why: warned }),
-          classify,
-        ),
+    write: markersOn(client).probe,
     close: () => client.close(),
   };
 };

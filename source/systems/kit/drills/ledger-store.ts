@@ -31,6 +31,8 @@ export type LedgerStore = {
   connect(member: string): Line;
   /** @throws StackError */
   prepare(): Promise<void>;
+  /** The server's own name for the database that is written to; a pooler may serve it under an alias. @throws StackError */
+  database?(): Promise<string | undefined>;
   /** @throws StackError also when the member is not the primary */
   read(member: string): Promise<ReadonlySet<string>>;
   /** @throws StackError */

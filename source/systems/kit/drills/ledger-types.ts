@@ -29,7 +29,9 @@ export type Ledger = {
   readonly system: Measured;
   /** Any member takes writes for all. */
   readonly spread: boolean;
-  /** Makes the table or key space on the writable member. @throws StackError */
+  /** The database that holds the ids, if they are written through a proxy. */
+  readonly database?: string;
+  /** Checks, or sets up, that the writable member accepts the ids. @throws StackError */
   open(): Promise<void>;
   start(): void;
   /**

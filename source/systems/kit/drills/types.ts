@@ -2,7 +2,7 @@ import type { App } from '../../../base/app.ts';
 import type { System } from '../../../base/topology.ts';
 import type { Access, Engine, NetworkSettings } from '../../../engine/types.ts';
 import type { ActionUndo, ContainerUndo, Seen } from '../types.ts';
-import type { DrillProgress } from './report-types.ts';
+import type { DrillProgress, LimitsBySystem } from './report-types.ts';
 
 export type { Seen } from '../types.ts';
 export type * from './ledger-types.ts';
@@ -58,12 +58,14 @@ export type Drill = {
   readonly breaks: readonly Break[];
   readonly expects: Readonly<Record<Measured, Expectation>>;
   /**
-   * When it is mended: `recovered` (writable again, or the predicted maximum has passed), or after so many ms. `none`: there
+   * When it is mended: `recovered` (writable again, or the target has passed), or after so many ms. `none`: there
    * is nothing to mend.
    */
   readonly hold: 'recovered' | 'none' | { readonly ms: number };
   /** Goes past the tolerance on purpose. */
   readonly beyondTolerance: boolean;
+  /** What a drill file expects in addition. */
+  readonly limits?: LimitsBySystem;
 };
 
 export type Target = {
@@ -82,6 +84,8 @@ export type Prediction = {
   readonly boundMs: number;
   /** In words, with the figures it was made of. */
   readonly why: string;
+  /** No failover is possible, so writes resume only after the healing. */
+  readonly untilHealed?: true;
 };
 
 /** A drill against the stack as it is now: who, what is predicted, and what stands in the way. */
@@ -129,7 +133,14 @@ export type Undo =
   | { readonly op: 'clear-host'; readonly engine: string; readonly name: string }
   /** What a planned Redis switchover, or a change of profile, changes for a while. */
   | ActionUndo
-  | { readonly op: 'clean-ledger'; readonly name: string; readonly system: Measured; readonly run: string };
+  | {
+      readonly op: 'clean-ledger';
+      readonly name: string;
+      readonly system: Measured;
+      readonly run: string;
+      /** As in `Ledger`. */
+      readonly database?: string;
+    };
 
 /** One file in the journal, on the disk before the fault is injected. Times are epoch ms. No secrets. */
 export type JournalEntry = {
@@ -147,6 +158,8 @@ export type JournalEntry = {
   /** When the dead-man undoes it. */
   readonly deadlineAt: number;
   readonly undo: readonly Undo[];
+  /** Why the last attempt to undo it failed. */
+  readonly failure?: string;
   /** The process that will undo it as long as it lives. `startedAt`: its start time, so that a reused pid is not it. */
   readonly owner: { readonly pid: number; readonly startedAt: string };
 };

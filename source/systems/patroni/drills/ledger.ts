@@ -2,27 +2,14 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { withinDeadline } from '../../kit/deadline.ts';
-import {
-  type Answer,
-  choreDeadlineMs,
-  type LedgerStore,
-  type Line,
-  readDeadlineMs,
-  wayTo,
-} from '../../kit/drills/ledger-store.ts';
-import { codeOf, failure, messageOf, socketFailure } from '../../kit/failures.ts';
+import { choreDeadlineMs, type LedgerStore, type Line, readDeadlineMs, wayTo } from '../../kit/drills/ledger-store.ts';
+import { codeOf, failure, socketFailure } from '../../kit/failures.ts';
 import { explainPostgres, openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
+import { isWritable, markersOn, maxMarkersPerDelete } from '../markers.ts';
 
-/** `begin` in recovery, or read-only by the configuration: both refuse a write. */
-const writableQuery = {
-  name: 'writable',
-  text: "select not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off' as writable",
-};
-
-/** One table per run in a schema of our own; a table that is logged, since the log is what is at stake. */
+/** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
 export function openPostgresStore(access: readonly Access[], run: string): LedgerStore {
-  const table = `paws_top."ledger_${run}"`;
-  const insert = { name: 'insert', text: `insert into ${table} (id) values ($1)` };
+  const prefix = `${run}:`;
 
   const onPrimary = async <T>(
     way: Access,
@@ -41,11 +28,11 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
     }
   };
   /** On the first member that is writable, in their order. */
-  const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>): Promise<T> => {
+  const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, deadlineMs?: number): Promise<T> => {
     let last: unknown = null;
     for (const way of access) {
       try {
-        const result = await onPrimary(way, async (client) => ({ value: await work(client) }));
+        const result = await onPrimary(way, async (client) => ({ value: await work(client) }), deadlineMs);
         if (result !== null) return result.value;
       } catch (error) {
         last = error;
@@ -59,62 +46,78 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
     spread: false,
     // One that waits for a standby does not notice that we have gone; our stack allows 50 connections.
     mostHung: 30,
-    connect: (member) => openLine(wayTo(access, member), insert),
-    prepare: () =>
+    connect: (member) => openLine(wayTo(access, member), prefix),
+    prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
+    database: () =>
       onAnyPrimary(async (client) => {
-        await client.query('create schema if not exists paws_top');
-        await client.query(`create table ${table} (id text primary key)`);
+        const [row] = await client.query<{ name: string }>('select current_database() as name');
+        return row?.name;
       }),
     async read(member) {
-      const ids = await onPrimary(wayTo(access, member), (client) => readIds(client, table), readDeadlineMs);
+      const ids = await onPrimary(wayTo(access, member), (client) => readIds(client, prefix), readDeadlineMs);
       if (ids === null) throw failure('rejected', `Postgres of ${member}`, undefined, 'it is not writable');
       return ids;
     },
     durability: () => onAnyPrimary(durabilityOf),
-    clean: () =>
-      onAnyPrimary(async (client) => {
-        // A write that still waits for a standby holds the table.
-        await client.query("set lock_timeout = '3s'");
-        await client.query(`drop table if exists ${table}`);
-        await client.query('drop schema if exists paws_top restrict').catch((error: unknown) => {
-          if (codeOf(error) !== dependentObjects) throw error; // another run's table
-        });
-      }),
+    async clean() {
+      const left = await onAnyPrimary((client) => markersOn(client).list('ledger', prefix), readDeadlineMs);
+      await onAnyPrimary(
+        async (client) => {
+          const markers = markersOn(client);
+          // Only the last commit waits for standbys; it covers all before it.
+          await client.query('set synchronous_commit = local');
+          for (let first = 0; first < left.length; first += maxMarkersPerDelete) {
+            await markers.delete(left.slice(first, first + maxMarkersPerDelete));
+          }
+          await dropLegacyTable(client, `ledger_${run}`);
+          await client.query('reset synchronous_commit');
+          if (left.length > 0) await confirmWrite(client, 'the removal of the test writes was not confirmed');
+          const { length } = await markers.list('ledger', prefix);
+          if (length > 0) throw new StackError('rejected', `${length} test writes were committed during the clean-up`);
+        },
+        choreDeadlineMs + left.length * cleanMsPerMarker,
+      );
+    },
   };
 }
 
+const cleanMsPerMarker = 10;
 const dependentObjects = '2BP01';
-const undefinedTable = '42P01';
+
+/** Drops a table that version 0.1.0 left in the schema paws_top, and the schema with its last table. Sends no DDL if it is not there. */
+export async function dropLegacyTable(
+  client: PostgresClient,
+  name: string,
+  isUnused: () => Promise<boolean> = async () => true,
+): Promise<void> {
+  const found = await client.query(
+    "select from pg_catalog.pg_tables where schemaname = 'paws_top' and tablename = $1",
+    [name],
+  );
+  if (found.length === 0 || !(await isUnused())) return;
+  // A write that still waits for a standby holds a lock on the table.
+  await client.query("set lock_timeout = '3s'");
+  await client.query(`drop table if exists paws_top."${name}"`);
+  await client.query('drop schema if exists paws_top restrict').catch((error: unknown) => {
+    if (codeOf(error) !== dependentObjects) throw error;
+  });
+}
 
 export function openClient({ member, postgres }: Access): PostgresClient {
   if (postgres?.endpoint) return openPostgresClient(postgres.endpoint, postgres);
   throw failure('unreachable', `Postgres of ${member.name}`, undefined, 'no published port, no address');
 }
 
-export async function isWritable(client: PostgresClient): Promise<boolean> {
-  await client.ready();
-  const [row] = await client.query<{ writable: boolean }>(writableQuery);
-  return row?.writable === true;
+/** Commits a write, and so waits until everything committed before it is as durable as the server's settings promise. */
+async function confirmWrite(client: PostgresClient, failureText: string): Promise<void> {
+  const result = await markersOn(client).probe();
+  if (result.outcome !== 'acked') throw new StackError('rejected', `${failureText}: ${result.why}`);
 }
 
-/**
- * Locking the rows needs a transaction of its own, so the read ends only when what it saw is as durable as a write is. A
- * table that is not there has been lost with all its rows.
- */
-async function readIds(client: PostgresClient, table: string): Promise<ReadonlySet<string>> {
-  const warnings: string[] = [];
-  client.onWarning((text) => warnings.push(text));
-  await client.query('begin');
-  const [row] = await client.query<{ recovery: boolean; found: boolean }>(
-    'select pg_is_in_recovery() as recovery, to_regclass($1) is not null as found',
-    [table],
-  );
-  if (row?.recovery !== false) throw new StackError('rejected', 'the member that was read from is in recovery');
-  const ids = row.found ? await client.query<{ id: string }>(`select id from ${table} for update`) : [];
-  await client.query('commit');
-  const [warning] = warnings;
-  if (warning !== undefined) throw new StackError('rejected', `the final read was not confirmed: ${warning}`);
-  return new Set(ids.map(({ id }) => id));
+async function readIds(client: PostgresClient, prefix: string): Promise<ReadonlySet<string>> {
+  const markers = await markersOn(client).list('ledger', prefix);
+  await confirmWrite(client, 'the final read was not confirmed');
+  return new Set(markers.map(({ text }) => text.slice(prefix.length)));
 }
 
 type Settings = { readonly commit: string; readonly standbys: string; readonly fsync: string };
@@ -132,39 +135,13 @@ async function durabilityOf(client: PostgresClient): Promise<string> {
   return fsync === 'on' ? said : `${said}; fsync ${fsync}`;
 }
 
-function openLine(way: Access, insert: { readonly name: string; readonly text: string }): Line {
+function openLine(way: Access, prefix: string): Line {
   const client = openClient(way);
-  let warned: string | null = null;
-  client.onWarning((text) => {
-    warned = text;
-  });
+  const markers = markersOn(client);
   return {
     check: () => isWritable(client),
-    async write(id) {
-      warned = null;
-      try {
-        await client.query(insert, [id]);
-      } catch (error) {
-        return classify(error);
-      }
-      // `canceling wait for synchronous replication`: committed here alone, and answered as if it were on the standby.
-      return warned === null ? { outcome: 'acked' } : { outcome: 'indeterminate', why: warned };
-    },
+    write: (id) => markers.create('ledger', `${prefix}${id}`),
     isDead: () => client.isDead?.() ?? false,
     close: () => client.close(),
   };
 }
-
-/** By SQLSTATE; what is not proven to have had no effect may have had it. */
-export function classify(error: unknown): Answer {
-  const code = codeOf(error);
-  const text = messageOf(error);
-  const why = code === '' ? text : `${text} (${code})`;
-  if (code === readOnlyTransaction) return { outcome: 'failed', why, readOnly: true };
-  if (code === undefinedTable) return { outcome: 'failed', why, readOnly: false };
-  // pg's own words for a statement that it did not send, because the connection is gone.
-  if (/is not queryable$/.test(text)) return { outcome: 'failed', why: `not sent: ${text}`, readOnly: false };
-  return { outcome: 'indeterminate', why };
-}
-
-const readOnlyTransaction = '25006';
