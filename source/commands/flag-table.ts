@@ -46,6 +46,18 @@ export const flagTable = {
     value: 'URL',
     does: 'the engine, also ssh://, or several; else DOCKER_HOST, context, sockets',
   },
+  sslmode: {
+    type: 'string',
+    value: 'MODE',
+    does: 'use TLS as libpq does: require, verify-ca, verify-full, and others',
+    fill: ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'],
+  },
+  sslrootcert: {
+    type: 'string',
+    value: 'FILE',
+    does: 'verify members against this CA file, or "system"',
+    fill: 'file',
+  },
   composeFile: { type: 'string', value: 'FILE', does: 'a stack of your own for up and down', fill: 'file' },
   interval: { type: 'number', default: 1_000, value: 'MS', does: 'how often members are asked' },
   readOnly: { type: 'boolean', default: false, does: 'no key and no command changes anything' },
