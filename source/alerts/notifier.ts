@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Lock, tryLock } from '../drills/journal/lock.ts';
-import { keepingIn, stateDir } from '../engine/state-dir.ts';
+import { keepingIn, stackDir, stateDir } from '../engine/state-dir.ts';
 import { isSettled } from '../monitor/settled.ts';
 import type { Store } from '../monitor/types.ts';
 import { type Alert, alertsAfter, resumed } from './alert.ts';
@@ -20,6 +22,7 @@ export type NotifierOptions = Pick<OutboxOptions, 'say'> & {
   readonly signal: AbortSignal;
 };
 
+const outboxName = 'outbox.json';
 const deadlineMs = 30_000;
 const lookMs = 1_000;
 /** On a busy machine first answers are late, which is no trouble of the stack. */
@@ -36,7 +39,7 @@ export async function notify(receiver: Receiver, options: NotifierOptions): Prom
   const turn = await awaitTurn(receiver, options);
   if (turn === null) return;
   const outbox = await openOutbox({
-    path: join(turn.folder, 'outbox.json'),
+    path: join(turn.folder, outboxName),
     send: (message, onHanded) => deliver(receiver, message, { env, deadlineMs, onHanded }),
     say,
   });
@@ -82,13 +85,31 @@ async function awaitTurn(
   while (!signal.aborted) {
     const stack = project ?? store.get()?.snapshot.stack ?? '';
     if (stack !== '') {
-      const folder = join(stateDir(env, encodeURIComponent(stack)), 'alerts', `${receiver.kind}-${key}`);
+      const under = (root: typeof stateDir) =>
+        join(root(env, encodeURIComponent(stack)), 'alerts', `${receiver.kind}-${key}`);
+      const folder = under(stackDir);
       const lock = await keepingIn(folder, () => tryLock(join(folder, 'lock')));
-      if ('release' in lock) return { stack, folder, lock };
+      if ('release' in lock) {
+        await adoptLegacyQueue(under(stateDir), folder);
+        return { stack, folder, lock };
+      }
       if (!isSaid) say(`process ${lock.heldBy.pid} notifies it already; this one takes over when that ends`, 'info');
       isSaid = true;
     }
     await sleep(lookMs, undefined, { signal }).catch(() => {}); // aborted
   }
   return null;
+}
+
+/** Version 0.1.0 kept one queue for all engines. The first notifier moves it to its own, so that each message is sent once. */
+async function adoptLegacyQueue(legacy: string, folder: string): Promise<void> {
+  const [from, to] = [join(legacy, outboxName), join(folder, outboxName)];
+  if (!existsSync(from) || existsSync(to)) return;
+  const lock = await tryLock(join(legacy, 'lock'));
+  if ('heldBy' in lock) return; // an older paws-top is still sending from it
+  try {
+    if (existsSync(from)) await rename(from, to);
+  } finally {
+    await lock.release();
+  }
 }

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { candidates, chosen, hostsIn, joinHosts, projectFileNames } from '../engine/address.ts';
+import { type Candidate, candidates, chosen, hostsIn, joinHosts, projectFileNames } from '../engine/address.ts';
+import { engineVariable } from '../engine/state-dir.ts';
 import { surroundings } from '../engine/surroundings.ts';
 import type { Flags } from './flags.ts';
 
@@ -19,6 +20,7 @@ export async function withHosts(
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
+  if (flags.config !== undefined) env[engineVariable] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !withoutEngine.includes(command);
   const host =
@@ -28,6 +30,7 @@ export async function withHosts(
     throw new StackError('usage', `${command} works on one host at a time: give one --host`);
   }
   const places = host === undefined ? unnamed(env) : named.flatMap((one) => candidates(one, surroundings(env)));
+  env[engineVariable] = joinHosts((host === undefined ? firstPresent(places) : places).map(({ address }) => address));
   const far = places.filter(({ address }) => address.startsWith('ssh://'));
   env[chosen.farEngine] = far[0] === places[0] ? (far[0]?.address ?? '') : '';
   if (isLive && far.length > 0 && process.stdin.isTTY) {
@@ -48,6 +51,12 @@ function beforeScreen(address: string, loadScreen: () => void): void {
   void import('./open-monitor.ts');
   void import('../engine/connect.ts');
   void import('../systems/find/survey.ts');
+}
+
+/** Of the usual sockets, the first that exists is the one that will be connected to. */
+function firstPresent(places: readonly Candidate[]): readonly Candidate[] {
+  const present = places.find(({ address }) => existsSync(address.replace('unix://', '')));
+  return present === undefined ? places.slice(0, 1) : [present];
 }
 
 function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {

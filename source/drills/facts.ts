@@ -4,7 +4,7 @@ import type { DrillPlan, Facts, Ground, JournalEntry } from '../systems/kit/dril
 import { breakables } from './breakables.ts';
 import { hasNetem } from './faults/fault-network.ts';
 import { isLeftBehind, isOfLedgers } from './journal/heal.ts';
-import type { Journal } from './journal/journal.ts';
+import { isOnEngine, type Journal } from './journal/journal.ts';
 
 /** Before anything was looked at. */
 export const noFacts: Facts = {
@@ -19,7 +19,9 @@ export async function readFacts(ground: Ground, journal: Journal, before: Facts)
   const { engine, project } = ground;
   const access = await ground.survey();
   const [details, listed] = await Promise.all([engine.list(), journal.list()]);
-  const entries = listed.entries.filter((entry) => entry.project === project);
+  const entries = listed.entries.filter(
+    (entry) => entry.project === project && isOnEngine(ground.env, entry, engine.address),
+  );
   const left = await Promise.all(entries.map((entry) => isLeftBehind(entry, Date.now())));
   // Rows that a drill of ours could not clean away hinder nobody.
   const isRest = (entry: JournalEntry) =>

@@ -1,7 +1,10 @@
-import { mkdir, open, rename } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
+import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { StackError } from '../base/errors.ts';
+import { hostsIn, listedPath } from './address.ts';
 
 /** Where paws-top keeps what must outlive it, by project: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
 export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
@@ -9,38 +12,72 @@ export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
   return join(base, 'paws-top', project);
 }
 
-/** Does what writes there. @throws StackError `precondition` naming the folder, and what to set, where that is not allowed */
+/** The directory for the state of one stack: a project on the engine that this process was started for. */
+export const stackDir = (env: NodeJS.ProcessEnv, project: string, address = selectedEngine(env)): string =>
+  join(stateDir(env, project), 'engines', engineKey(address));
+
+/** Set at the start to the address of the selected engine, so that its state is found even while it is down. */
+export const engineVariable = 'PAWS_TOP_ENGINE';
+const selectedEngine = (env: NodeJS.ProcessEnv): string => env[engineVariable] || 'unix:///var/run/docker.sock';
+
+/** Whether two engine addresses are the same; the second defaults to the engine that this process was started for. */
+export const isSameEngine = (env: NodeJS.ProcessEnv, address: string, other = selectedEngine(env)): boolean =>
+  engineKey(address) === engineKey(other);
+
+/** A file name for an engine's address. It is the same for a symbolic link to a socket and for any order of several hosts. */
+export function engineKey(address: string): string {
+  const canonical = hostsIn(address).map(withRealPath).toSorted().join(',');
+  const label = canonical
+    .replace(/^\w+:\/*/, '')
+    .replaceAll(/[^\w@-]+/g, '_')
+    .slice(-40);
+  return `${label}-${createHash('sha256').update(canonical).digest('hex').slice(0, 8)}`;
+}
+
+function withRealPath(address: string): string {
+  const path = listedPath(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
+  if (path === undefined) return address;
+  // The socket of a stopped engine may be missing while its directory is still a link, as /var/run is.
+  const real = (name: string): string =>
+    existsSync(name) || name === dirname(name) ? realpathSync(name) : join(real(dirname(name)), basename(name));
+  return `file:${real(path)}`;
+}
+
+const fullDisk = ['ENOSPC', 'EDQUOT'];
+const unwritable = ['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR'];
+
+/** Creates a state directory and runs `write`. @throws StackError `precondition` naming the directory if it cannot be written */
 export async function keepingIn<T>(folder: string, write: () => Promise<T>): Promise<T> {
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     return await write();
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
-    if (!['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR'].includes(code)) throw cause;
-    throw new StackError(
-      'precondition',
-      `${folder} can't be written, where paws-top keeps passwords and how faults are undone: set XDG_STATE_HOME or HOME to a folder of yours`,
-      { cause },
-    );
+    if (![...fullDisk, ...unwritable].includes(code)) throw cause;
+    const hint = fullDisk.includes(code)
+      ? 'free some space there, or set XDG_STATE_HOME to a directory on another disk'
+      : 'set XDG_STATE_HOME or HOME to a directory that you can write to';
+    throw new StackError('precondition', `cannot write to the state directory ${folder}: ${hint}`, { cause });
   }
 }
 
 /** Writes a file that only its owner reads, whole or not at all, and on the disk when this returns. */
 export async function writePrivately(path: string, text: string): Promise<void> {
   const folder = dirname(path);
-  const half = `${path}.${process.pid}.new`;
-  const file = await keepingIn(folder, () => open(half, 'w', 0o600));
-  try {
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(half, path);
-  const entry = await open(folder, 'r');
-  try {
-    await entry.sync();
-  } finally {
-    await entry.close();
-  }
+  const partial = `${path}.${process.pid}.new`;
+  await keepingIn(folder, async () => {
+    const file = await open(partial, 'w', 0o600);
+    try {
+      await file.writeFile(text);
+      await file.sync();
+    } catch (error) {
+      await rm(partial, { force: true });
+      throw error;
+    } finally {
+      await file.close();
+    }
+    await rename(partial, path);
+    const directory = await open(folder, 'r');
+    await directory.sync().finally(() => directory.close());
+  });
 }

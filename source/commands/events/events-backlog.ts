@@ -1,5 +1,5 @@
 import type { Told } from '../../base/events.ts';
-import { openJournal } from '../../drills/journal/journal.ts';
+import { isOnEngine, openJournal } from '../../drills/journal/journal.ts';
 import { readReportsSince } from '../../drills/report/history.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
@@ -34,7 +34,7 @@ export async function readBacklog(
     openJournal({ env, project: snapshot.stack })
       .list()
       .then(
-        ({ entries }) => entries,
+        ({ entries }) => entries.filter((entry) => isOnEngine(env, entry, engine.address)),
         () => [],
       ),
   ]);

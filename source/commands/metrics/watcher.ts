@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { holderOf, tryLock } from '../../drills/journal/lock.ts';
 import { isAlive } from '../../drills/journal/owner.ts';
-import { stateDir } from '../../engine/state-dir.ts';
+import { keepingIn, stackDir, stateDir } from '../../engine/state-dir.ts';
 import type { Store } from '../../monitor/types.ts';
 
 /** As compose/observe/prometheus.yml has it. */
@@ -16,7 +16,7 @@ const orphanedMs = 60_000;
 const deadlineMs = { start: 30_000, stop: 5_000 };
 const lookMs = 50;
 
-const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDir(env, project), 'watcher');
+const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackDir(env, project), 'watcher');
 
 /** Makes this process the one. Aborts when observe has gone without a word. @throws StackError */
 export async function asWatcher(
@@ -44,8 +44,11 @@ export async function startWatcher(options: {
 }): Promise<number> {
   const { env, project, host, address } = options;
   await stopWatcher(env, project);
-  const path = join(stateDir(env, project), 'watcher.log');
-  const log = await open(path, 'w', 0o600);
+  // Version 0.1.0 kept its lock here.
+  await stopHolder(join(stateDir(env, project), 'watcher'));
+  const folder = stackDir(env, project);
+  const path = join(folder, 'watcher.log');
+  const log = await keepingIn(folder, () => open(path, 'w', 0o600));
   const words = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
   const child = spawn(process.execPath, [process.argv[1] ?? '', ...words, '--host', host], {
     env,
@@ -66,8 +69,10 @@ export async function startWatcher(options: {
   throw new StackError('rejected', `paws-top metrics did not start: ${(await readFile(path, 'utf8')).trim()}`);
 }
 
-export async function stopWatcher(env: NodeJS.ProcessEnv, project: string): Promise<void> {
-  const holder = await holderOf(lockOf(env, project));
+export const stopWatcher = (env: NodeJS.ProcessEnv, project: string): Promise<void> => stopHolder(lockOf(env, project));
+
+async function stopHolder(lock: string): Promise<void> {
+  const holder = await holderOf(lock);
   if (holder === null) return;
   process.kill(holder.pid, 'SIGTERM');
   for (const end = performance.now() + deadlineMs.stop; await isAlive(holder); await sleep(lookMs)) {

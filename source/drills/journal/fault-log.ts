@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isRunning } from '../../engine/is-running.ts';
 import { stateDir } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
+import { isOnEngine } from './journal.ts';
 import { readEntry } from './journal-entry.ts';
 import { listed } from './left-behind.ts';
 
@@ -48,7 +49,9 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
         if (now() - one.goneAt > rememberedMs) noted.delete(file);
       }
       lookedAt = now();
-      return [...noted.values()].sort((a, b) => a.entry.createdAt - b.entry.createdAt);
+      return [...noted.values()]
+        .filter(({ entry }) => isOnEngine(env, entry))
+        .sort((a, b) => a.entry.createdAt - b.entry.createdAt);
     },
   };
 }

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { stateDir, writePrivately } from '../../engine/state-dir.ts';
+import { isSameEngine, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { readEntry } from './journal-entry.ts';
 import { listed } from './left-behind.ts';
@@ -14,6 +14,8 @@ export type Journal = {
   write(entry: JournalEntry): Promise<void>;
   /** Oldest first. What cannot be read is told and left alone. @throws StackError where the folder itself cannot be read */
   list(): Promise<Listed>;
+  /** Records why an entry could not be undone, unless it has been removed meanwhile. */
+  noteFailure(entry: JournalEntry, failure: string): Promise<void>;
   /** No error when it is gone; off the disk when this resolves. */
   remove(id: string): Promise<void>;
 };
@@ -34,9 +36,15 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     return join(folder, `${id}${suffix}`);
   };
 
+  const write: Journal['write'] = async (entry) =>
+    writePrivately(pathOf(entry.id), `${JSON.stringify(entry, null, 2)}\n`);
+
   return {
     project,
-    write: async (entry) => writePrivately(pathOf(entry.id), `${JSON.stringify(entry, null, 2)}\n`),
+    write,
+    noteFailure: async (entry, failure) => {
+      if (entry.failure !== failure && existsSync(pathOf(entry.id))) await write({ ...entry, failure });
+    },
     list: async () => {
       const entries: JournalEntry[] = [];
       const unreadable: string[] = [];
@@ -60,6 +68,13 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     },
   };
 }
+
+/**
+ * Whether an entry belongs to the stack on this engine, by default the one that this process was started for. Stacks of one name
+ * share a journal, so that `heal` finds every fault without being given its engine.
+ */
+export const isOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry, address?: string): boolean =>
+  engine === undefined || isSameEngine(env, engine, address);
 
 /** Every project that has something in its journal, or has had. */
 export function listAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {

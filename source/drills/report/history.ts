@@ -1,19 +1,26 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { stateDir, writePrivately } from '../../engine/state-dir.ts';
+import { basename, join } from 'node:path';
+import { stackDir, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 /** So many reports of a drill are kept. */
 const kept = 200;
 
-/** Where the reports of a drill are. The drill's name may be a user's own, and so is no path. */
-const folderOf = (env: NodeJS.ProcessEnv, project: string, drill: string): string =>
-  join(allOf(env, project), encodeURIComponent(drill).replace(/^\.+/, '_'));
-const allOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDir(env, project), 'drills');
+/** The drill's name may be a user's own, and so is no path. */
+const folderName = (drill: string): string => encodeURIComponent(drill).replace(/^\.+/, '_');
+
+/**
+ * The stack's own directory of reports, then the one that version 0.1.0 shared between all engines. Its reports do not name their
+ * engine, so they stay where they are and count for each.
+ */
+const rootsOf = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
+  join(stackDir(env, project), 'drills'),
+  join(stateDir(env, project), 'drills'),
+];
 
 /** Keeps a report under the state directory, the newest 200 of each drill. Returns its path. @throws when the disk refuses */
 export async function keepReport(env: NodeJS.ProcessEnv, project: string, report: DrillReport): Promise<string> {
-  const folder = folderOf(env, project, report.drill);
+  const folder = join(rootsOf(env, project)[0], folderName(report.drill));
   const path = join(folder, fileOf(Date.parse(report.startedAt)));
   await writePrivately(path, `${JSON.stringify(report)}\n`);
   const old = (await namesIn(folder)).slice(0, -kept);
@@ -31,9 +38,8 @@ export async function readHistory(
   drill: string,
   most = kept,
 ): Promise<{ readonly reports: readonly DrillReport[]; readonly notes: readonly string[] }> {
-  const folder = folderOf(env, project, drill);
-  const names = (await namesIn(folder)).slice(-most);
-  const read = await Promise.all(names.map((name) => readReport(join(folder, name), drill)));
+  const paths = await pathsIn(rootsOf(env, project).map((root) => join(root, folderName(drill))));
+  const read = await Promise.all(paths.slice(-most).map((path) => readReport(path, drill)));
   return {
     reports: read.filter((one) => typeof one !== 'string').sort((a, b) => a.startedAt.localeCompare(b.startedAt)),
     notes: read.filter((one) => typeof one === 'string'),
@@ -49,14 +55,10 @@ export async function readReportsSince(
   project: string,
   since: number,
 ): Promise<readonly DrillReport[]> {
-  const base = allOf(env, project);
   const first = fileOf(since - longestMs);
-  const read = (await foldersIn(base)).map(async (folder) => {
-    const names = (await namesIn(join(base, folder))).filter((name) => name >= first);
-    return Promise.all(names.map((name) => readReport(join(base, folder, name), null)));
-  });
-  return (await Promise.all(read))
-    .flat()
+  const folders = await Promise.all(rootsOf(env, project).map(foldersIn));
+  const paths = (await pathsIn(folders.flat())).filter((path) => basename(path) >= first);
+  return (await Promise.all(paths.map((path) => readReport(path, null))))
     .filter((one) => typeof one !== 'string')
     .filter(({ endedAt }) => Date.parse(endedAt) >= since)
     .sort((a, b) => a.endedAt.localeCompare(b.endedAt));
@@ -64,7 +66,15 @@ export async function readReportsSince(
 
 async function foldersIn(base: string): Promise<readonly string[]> {
   const found = await readdir(base, { withFileTypes: true }).catch(() => []);
-  return found.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  return found.filter((entry) => entry.isDirectory()).map(({ name }) => join(base, name));
+}
+
+/** The reports in these directories, oldest first. */
+async function pathsIn(folders: readonly string[]): Promise<readonly string[]> {
+  const paths = await Promise.all(
+    folders.map(async (folder) => (await namesIn(folder)).map((name) => join(folder, name))),
+  );
+  return paths.flat().sort((a, b) => (basename(a) < basename(b) ? -1 : 1));
 }
 
 const fileOf = (at: number): string => `${new Date(at).toISOString().replaceAll(':', '-')}.json`;
