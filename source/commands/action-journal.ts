@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { StackError, toProblem } from '../base/errors.ts';
 import { startDeadMan } from '../drills/journal/dead-man.ts';
 import { type HealOptions, healJournals, isLeftBehind } from '../drills/journal/heal.ts';
-import { openJournal } from '../drills/journal/journal.ts';
+import { isOnEngine, openJournal } from '../drills/journal/journal.ts';
 import { holderOf, type Lock, tryLock } from '../drills/journal/lock.ts';
 import { thisProcess } from '../drills/journal/owner.ts';
-import { keepingIn, stateDir } from '../engine/state-dir.ts';
+import { keepingIn, stackDir } from '../engine/state-dir.ts';
+import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionMeans } from '../systems/kit/types.ts';
 
 /**
@@ -32,7 +33,7 @@ export function openActionJournal({
   readonly program: readonly string[];
 } & Pick<HealOptions, 'connect' | 'mend'>): Pick<ActionMeans, 'unsettled' | 'settle' | 'keep'> {
   const journal = openJournal({ env, project });
-  const folder = join(stateDir(env, project), 'drilling');
+  const folder = join(stackDir(env, project), 'drilling');
   let held: Promise<Lock> | null = null;
   let users = 0;
   const own = new Set<string>();
@@ -50,7 +51,11 @@ export function openActionJournal({
       const { entries, unreadable } = await journal.list();
       const holder = await holderOf(folder);
       // Of a change that ended without putting it back: that does not hinder the next one, which settles it.
-      const open = entries.filter(({ drill, owner }) => drill !== action || owner.pid === holder?.pid);
+      const open = entries.filter(
+        (entry) =>
+          isOnEngine(env, entry, engine) &&
+          (entry.drill !== action || (entry.owner.pid === holder?.pid && entry.failure === undefined)),
+      );
       const told = open.map(async (entry) =>
         (await isLeftBehind(entry, Date.now()))
           ? `a fault is still in the journal (${entry.what}): run paws-top heal`
@@ -69,7 +74,7 @@ export function openActionJournal({
         ...healing,
         env,
         journals: [journal],
-        which: ({ id, drill }) => drill === action && !own.has(id),
+        which: (entry) => entry.drill === action && !own.has(entry.id) && isOnEngine(env, entry, engine),
         now: Date.now,
         say: () => {},
         hurried: true,
@@ -90,7 +95,7 @@ export function openActionJournal({
         const id = `action-${Date.now()}-${randomBytes(3).toString('hex')}`;
         const now = Date.now();
         own.add(id);
-        await journal.write({
+        const entry: JournalEntry = {
           schema: 1,
           id,
           project,
@@ -102,11 +107,16 @@ export function openActionJournal({
           deadlineAt: now + keptMs,
           undo,
           owner,
-        });
+        };
+        await journal.write(entry);
         return async ({ left } = { left: false }) => {
-          if (!left) await journal.remove(id);
-          own.delete(id);
-          await leave();
+          try {
+            if (left) await journal.noteFailure(entry, 'the action could not undo it');
+            else await journal.remove(id);
+          } finally {
+            own.delete(id);
+            await leave();
+          }
         };
       } catch (error) {
         await leave();

@@ -1,3 +1,4 @@
+import { hasEntries } from '../drills/journal/left-behind.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { MonitorOptions } from '../monitor/options.ts';
 import type { Monitor } from '../monitor/types.ts';
@@ -12,6 +13,8 @@ export type Watching = {
   readonly keepsFigures?: boolean;
   /** With what was, for who travels in time. */
   readonly keepsPast?: boolean;
+  /** Leaves faults that are not undone out of the verdict, for callers that wait for the members. */
+  readonly ignoresJournal?: boolean;
 };
 
 /**
@@ -25,6 +28,7 @@ export function openMonitor({
   whole = false,
   keepsFigures = whole,
   keepsPast = false,
+  ignoresJournal = false,
 }: Watching & {
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'>;
   readonly env: NodeJS.ProcessEnv;
@@ -48,6 +52,10 @@ export function openMonitor({
           openProof: async () => (await import('../heartbeat/proof.ts')).prove,
           everywhere: flags.heartbeat,
         },
+    readUnhealed: async (stack, engine) =>
+      ignoresJournal || !hasEntries(env, stack)
+        ? []
+        : (await import('../drills/journal/unhealed.ts')).readUnhealed(env, stack, engine),
     openProbe: async (...question) => (await import('../monitor/probes.ts')).openProbe(...question),
     intervalMs: flags.interval,
     deadlineMs,

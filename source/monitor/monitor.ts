@@ -8,7 +8,7 @@ import type { ContainerDetails, Discovered, EngineEvent } from '../engine/types.
 import { report as assess } from '../stack/assess.ts';
 import { containerMoment } from '../stack/container-differences.ts';
 import { eventsBetween, type Known } from '../stack/differences.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Snapshot, Unhealed } from '../stack/snapshot.ts';
 import { bySystem } from '../systems/by-system.ts';
 import type { Members } from '../systems/systems.ts';
 import { askedOf } from './asked.ts';
@@ -67,6 +67,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   });
   const stranded = createStranded(() => ({ ...watch, discovered, snapshot: store.get()?.snapshot }), tell);
   let discovered: Discovered | null = null;
+  let unhealed: readonly Unhealed[] = [];
   let wanted: ReadonlySet<string> | null = null;
   let previous: Known | null = null;
   /** What was published last, without its figures. */
@@ -155,6 +156,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       ...(topology?.graphs === undefined ? {} : { graphs: topology.graphs }),
       ...heartbeat.read(),
       ...stranded.read(),
+      ...(unhealed.length === 0 ? {} : { unhealed }),
     };
   }
 
@@ -206,6 +208,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
       engine && watch?.view.state === 'connected'
         ? usage.sample(engine, ofStack(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch tells of a lost engine
         : null;
+    const stack = discovered?.topology.stack;
+    if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
     await Promise.race([Promise.all([asked, sampled]), sleep(roundMs * distance(), undefined, { ref: false })]);
     publish([], quick);
     over = true;

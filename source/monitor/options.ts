@@ -1,4 +1,5 @@
 import type { ContainerDetails, Discovered, Engine } from '../engine/types.ts';
+import type { Unhealed } from '../stack/snapshot.ts';
 import type { WhoDid } from './attribution.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import type { OpenProbe } from './members/members.ts';
@@ -19,6 +20,8 @@ export type MonitorOptions = {
   readonly keepsFigures?: boolean;
   /** Whether to keep what was seen; left out: no. */
   readonly keepsPast?: boolean;
+  /** What the fault journal still holds for a stack; left out: the journal is not read. Never rejects. */
+  readonly readUnhealed?: (stack: string, engine: string) => Promise<readonly Unhealed[]>;
   readonly whoDid?: WhoDid;
   readonly intervalMs: number;
   /** How long one call to a member may take. */

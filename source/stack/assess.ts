@@ -34,6 +34,7 @@ export function report(snapshot: Snapshot): Report {
       ...reasons,
       ...containers.reasons,
       ...strandedReasons(snapshot),
+      ...unhealedReasons(snapshot),
     ]),
     engine: {
       state: engine.state,
@@ -42,6 +43,7 @@ export function report(snapshot: Snapshot): Report {
     },
     containers: containers.rows,
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
+    ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed }),
     ...(several.length === 0
       ? {}
       : {
@@ -56,6 +58,13 @@ export function report(snapshot: Snapshot): Report {
   };
   return withHosts(whole, snapshot);
 }
+
+const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>
+  unhealed.map(({ what, error }) => ({
+    system: 'containers',
+    level: 'degraded',
+    text: `not undone: ${plain(what)}${error === undefined ? '' : ` (${plain(error)})`}; run paws-top heal`,
+  }));
 
 type JudgedCluster = { readonly name: string; readonly part: Judged | null };
 

@@ -29,6 +29,15 @@ export type Stranded = {
   readonly writes?: true;
 };
 
+/** A fault or a temporary change whose undo has not been confirmed: an entry that was left in the fault journal. */
+export type Unhealed = {
+  readonly what: string;
+  /** Epoch ms; null if unknown. */
+  readonly since: number | null;
+  /** Why the last attempt to undo it failed. */
+  readonly error?: string;
+};
+
 export type EngineView = {
   readonly state: 'connected' | 'reconnecting';
   /** `Docker 20.10.24`, `Podman 5.2`; null before the first answer. */
@@ -55,6 +64,8 @@ export type Snapshot = {
   readonly containers: readonly (Container & { readonly usage: Reading<UsageClaim> })[];
   /** Absent: nobody, or nobody has looked. */
   readonly stranded?: readonly Stranded[];
+  /** Absent if there is none. */
+  readonly unhealed?: readonly Unhealed[];
   /** Absent where observe does not run. */
   readonly graphs?: Graphs;
   /** What the containers are called, by the addresses that members know their clients by. */

@@ -74,7 +74,14 @@ export async function injectNetwork(
 /** Removes what network faults left; whether there was something. */
 export async function clearNetwork(control: Control, containerId: string, project: string): Promise<boolean> {
   const { exitCode, output } = await beside(control, containerId, clearScript, project);
-  if (exitCode !== 0) throw new StackError('rejected', `firewall rules could not be removed: ${output.trim()}`);
+  if (exitCode !== 0) {
+    const why =
+      output
+        .replaceAll(/^cleared$/gm, '')
+        .trim()
+        .replaceAll(/\s*\n\s*/g, '; ') || `exit code ${exitCode}`;
+    throw new StackError('rejected', `firewall rules could not be removed: ${why}`);
+  }
   return /^cleared$/m.test(output);
 }
 

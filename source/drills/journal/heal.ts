@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
-import { stateDir } from '../../engine/state-dir.ts';
+import { stackDir } from '../../engine/state-dir.ts';
 import type { Engine } from '../../engine/types.ts';
 import { isSettle } from '../../systems/kit/drills/fault-kinds.ts';
 import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
-import type { Journal } from './journal.ts';
+import { isOnEngine, type Journal } from './journal.ts';
 import { withLock } from './lock.ts';
 import { isAlive } from './owner.ts';
 
@@ -13,7 +13,7 @@ import { isAlive } from './owner.ts';
 export type Mend = (undo: Undo, entry: JournalEntry, engine: Engine) => Promise<string | null>;
 
 /**
- * `all`: but the ledgers of a drill that runs, in which nothing is broken, and with which its losses would be made up.
+ * `all`: what is left behind, and the faults of a drill that is running on this engine; not its ledgers, which would fake data loss.
  * `left-behind`: nobody will undo it any more, since its process is dead or its deadline has passed.
  */
 export type Which = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
@@ -49,10 +49,11 @@ const lockWaitMs = { hurried: 2_000, else: 60_000 };
 export async function healJournals(options: HealOptions): Promise<number> {
   const { env, journals } = options;
   const failures = new Map<string, ProblemKind>();
-  const fail = (error: unknown, what: string | null): void => {
+  const fail = (error: unknown, what: string | null): string => {
     const { kind, message, cause } = toProblem(error);
     const why = cause === null || message.includes(cause) ? message : `${message} (${cause})`;
     failures.set(what === null ? why : `${what}: ${why}`, kind);
+    return why;
   };
   const engines = engineRoom(options.connect);
   const begunAt = options.now();
@@ -62,14 +63,18 @@ export async function healJournals(options: HealOptions): Promise<number> {
       const { entries, unreadable } = await journal.list();
       // Who undoes what is their own has nothing to do with others' files.
       if (typeof options.which !== 'function') for (const text of unreadable) failures.set(text, 'precondition');
-      if ((await chosen(entries, options)).length === 0) continue;
-      const lock = join(stateDir(env, journal.project), 'healing');
-      const work = async () => {
-        done += await healOne({ ...options, journal, begunAt, engines, fail });
-      };
-      const waitMs = options.hurried === true ? lockWaitMs.hurried : lockWaitMs.else;
-      const what = `undoing the faults in "${journal.project}"`;
-      await withLock(lock, work, { waitMs, what }).catch((error: unknown) => fail(error, null));
+      const stackOf = ({ engine }: JournalEntry): string => stackDir(env, journal.project, engine);
+      // One lock for each engine: one that does not answer must not hold up healing on another.
+      for (const stack of new Set((await chosen(entries, options)).map(stackOf))) {
+        const isOfStack = (entry: JournalEntry): boolean => stackOf(entry) === stack;
+        const work = async () => {
+          done += await healOne({ ...options, journal, isOfStack, begunAt, engines, fail });
+        };
+        const waitMs = options.hurried === true ? lockWaitMs.hurried : lockWaitMs.else;
+        const what = `undoing the faults in "${journal.project}"`;
+        const lock = join(stack, 'healing');
+        await withLock(lock, work, { waitMs, what }).catch((error: unknown) => fail(error, null));
+      }
     }
   } finally {
     await engines.close();
@@ -82,17 +87,19 @@ export async function healJournals(options: HealOptions): Promise<number> {
 
 type One = HealOptions & {
   readonly journal: Journal;
+  readonly isOfStack: (entry: JournalEntry) => boolean;
   /** Epoch ms. */
   readonly begunAt: number;
   readonly engines: EngineRoom;
-  readonly fail: (error: unknown, what: string | null) => void;
+  /** Collects an error, and returns its text. */
+  readonly fail: (error: unknown, what: string | null) => string;
 };
 
 /** Under the lock: what another has undone meanwhile is no longer in the list. */
 async function healOne(options: One): Promise<number> {
   const { journal, hurried = false, onWait } = options;
   const { entries } = await journal.list();
-  let waiting = (await chosen(entries, options)).toReversed();
+  let waiting = (await chosen(entries, options)).filter(options.isOfStack).toReversed();
   let done = 0;
   for (let look = 0; waiting.length > 0; look++) {
     const coming: JournalEntry[] = [];
@@ -113,7 +120,7 @@ async function healOne(options: One): Promise<number> {
 
 async function healEntry(entry: JournalEntry, options: One): Promise<'undone' | 'failed' | 'coming'> {
   const { engines, mend, say, fail } = options;
-  let failed = false;
+  let failure: string | null = null;
   let coming = false;
   for (const undo of entry.undo) {
     try {
@@ -121,12 +128,12 @@ async function healEntry(entry: JournalEntry, options: One): Promise<'undone' | 
       if (did !== null) say(did, entry);
       else coming ||= mayStillCome(undo) && (await mayBeComing(entry, options));
     } catch (error) {
-      failed = true;
-      fail(error, `${entry.what} in "${entry.project}" could not be undone`);
+      failure = fail(error, `${entry.what} in "${entry.project}" could not be undone`);
     }
   }
-  if (failed) return 'failed';
-  return coming ? 'coming' : 'undone';
+  if (failure === null) return coming ? 'coming' : 'undone';
+  await options.journal.noteFailure(entry, failure).catch((error: unknown) => fail(error, null));
+  return 'failed';
 }
 
 /** What is not the engine's doing is asked for request by request, and ends with the process that asks. */
@@ -151,18 +158,23 @@ async function mayBeComing(entry: JournalEntry, one: One): Promise<boolean> {
   return young && (one.unanswered === true || !(await isAlive(entry.owner)));
 }
 
-async function chosen(entries: readonly JournalEntry[], { which, now }: HealOptions): Promise<readonly JournalEntry[]> {
+async function chosen(
+  entries: readonly JournalEntry[],
+  { env, which, now }: HealOptions,
+): Promise<readonly JournalEntry[]> {
   if (typeof which === 'function') return entries.filter(which);
   const left = await Promise.all(entries.map((entry) => isLeftBehind(entry, now())));
-  return entries.filter((entry, index) => left[index] || (which === 'all' && !isOfLedgers(entry)));
+  return entries.filter(
+    (entry, index) => left[index] || (which === 'all' && !isOfLedgers(entry) && isOnEngine(env, entry)),
+  );
 }
 
 /** It mends nothing but what a drill has written itself. */
 export const isOfLedgers = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
 
-/** Whether nobody will undo it any more; `now` is epoch ms. */
+/** Whether its owner failed to undo it, missed its deadline or has exited; `now` is epoch ms. */
 export async function isLeftBehind(entry: JournalEntry, now: number): Promise<boolean> {
-  return now >= entry.deadlineAt || !(await isAlive(entry.owner));
+  return entry.failure !== undefined || now >= entry.deadlineAt || !(await isAlive(entry.owner));
 }
 
 type EngineRoom = { of(entry: JournalEntry): Promise<Engine>; close(): Promise<void> };

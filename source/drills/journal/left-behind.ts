@@ -11,11 +11,13 @@ export const healedName = 'healed.log';
  */
 export function anythingLeft(env: NodeJS.ProcessEnv): boolean {
   const base = dirname(stateDir(env, 'any'));
-  return listed(base).some(
-    (project) =>
-      listed(join(base, project, 'faults')).some((name) => name.endsWith('.json')) ||
-      existsSync(join(base, project, healedName)),
-  );
+  return listed(base).some((project) => hasEntries(env, project) || existsSync(join(base, project, healedName)));
+}
+
+/** Whether a project's fault journal has an entry. Cheap enough for every poll. */
+export function hasEntries(env: NodeJS.ProcessEnv, project: string): boolean {
+  const folder = join(stateDir(env, project), 'faults');
+  return existsSync(folder) && listed(folder).some((name) => name.endsWith('.json'));
 }
 
 /** What is in a folder; nothing where there is none. */

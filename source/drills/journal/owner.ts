@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
+import { isRunning } from '../../engine/is-running.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** A process, told apart from a later one with the same pid. */
@@ -19,9 +20,14 @@ export async function ownerOf(pid: number): Promise<Owner | null> {
   return startedAt === null ? null : { pid, startedAt };
 }
 
-/** Whether that very process still runs; a zombie does not, it only waits to be noticed. */
+/** Whether that very process is still running; a zombie is not. If its start time cannot be read, any process with its pid counts. */
 export async function isAlive({ pid, startedAt }: Owner): Promise<boolean> {
-  return (await startOf(pid)) === startedAt;
+  try {
+    return (await startOf(pid)) === startedAt;
+  } catch (error) {
+    if (error instanceof StackError) return isRunning(pid);
+    throw error;
+  }
 }
 
 export const sameOwner = (a: Owner, b: Owner): boolean => a.pid === b.pid && a.startedAt === b.startedAt;
@@ -32,7 +38,14 @@ async function startOf(pid: number): Promise<string | null> {
   const { createRun } = await import('../../engine/run.ts');
   const listed = await createRun({ ...process.env, LC_ALL: 'C' })(['ps', '-o', 'stat=,lstart=', '-p', String(pid)]);
   const [, state = '', started = ''] = /^\s*(\S+)\s+(.*?)\s*$/.exec(listed.stdout) ?? [];
-  return listed.exitCode !== 0 || started === '' || state.startsWith('Z') ? null : started;
+  // For a process that does not exist, ps exits 1 without a message.
+  if (started === '' && (listed.exitCode !== 1 || listed.stderr.trim() !== '')) {
+    throw new StackError(
+      'precondition',
+      `cannot check whether process ${pid} is running: ps failed: ${listed.stderr.trim()}`,
+    );
+  }
+  return started === '' || state.startsWith('Z') ? null : started;
 }
 
 /** Clock ticks from the machine's start (proc_pid_stat(5): field 3 is the state, 22 the start), and which start that was. */
@@ -42,8 +55,11 @@ function startByProc(pid: number): string | null {
     // The name, field 2, may itself have spaces and brackets in it.
     const [state = '', ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return state === 'Z' || state === 'X' ? null : `${bootId()}-${rest[18]}`;
-  } catch {
-    return null; // ENOENT, or ESRCH where it ended while it was read
+  } catch (cause) {
+    // ESRCH: it exited during the read. Any other error, such as EMFILE, says nothing about the process.
+    const { code, path = '' } = cause as NodeJS.ErrnoException;
+    if (code === 'ESRCH' || (code === 'ENOENT' && path.startsWith(`/proc/${pid}/`))) return null;
+    throw new StackError('precondition', `cannot check whether process ${pid} is running`, { cause });
   }
 }
 

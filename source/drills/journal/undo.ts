@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
 import { isNotFound } from '../../engine/request.ts';
@@ -26,9 +27,41 @@ export async function applyUndo(undo: Undo, ground: UndoGround): Promise<string 
   if (isSettle(undo)) return ground.settle(undo);
   if (undo.op === 'clear-host') return clearHost(undo, ground);
   if (undo.op === 'clean-ledger') return ground.cleanLedger(undo);
-  const state = (await ground.engine.inspect(undo.container))?.container.state ?? 'missing';
+  const state = await stateOf(undo, ground);
   if (state === 'missing' || state === 'removing') return null;
-  return mend(undo, state, ground);
+  const done = await mend(undo, state, ground);
+  await confirmState(undo, ground);
+  return done;
+}
+
+const stateOf = async (
+  { container }: { readonly container: string },
+  { engine }: UndoGround,
+): Promise<ContainerState> => (await engine.inspect(container))?.container.state ?? 'missing';
+
+/** States in which a container waits to be started. The engine itself starts one that is restarting. */
+const stopped = new Set<ContainerState>(['created', 'exited', 'dead']);
+/** States that show that an undo has not taken effect. */
+const faultyStates: Partial<Record<Undo['op'], ReadonlySet<ContainerState>>> = {
+  start: stopped,
+  end: new Set(['running', 'paused']),
+  unpause: new Set(['paused']),
+};
+/** The engine may answer a request a moment before it reports the new state. */
+const confirmTimeoutMs = 3_000;
+
+async function confirmState(
+  undo: Of<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
+  ground: UndoGround,
+): Promise<void> {
+  const faulty = faultyStates[undo.op];
+  // Swarm replaces a task with a new container, so the old one stays stopped.
+  if (faulty === undefined || (undo.op === 'start' && ground.engine.swarm?.has(undo.container))) return;
+  for (const end = performance.now() + confirmTimeoutMs; ; await sleep(100)) {
+    const state = await stateOf(undo, ground);
+    if (!faulty.has(state)) return;
+    if (performance.now() >= end) throw new StackError('rejected', `${undo.name} is still ${state}; check its log`);
+  }
 }
 
 async function mend(
@@ -40,7 +73,7 @@ async function mend(
   const { container, name } = undo;
   switch (undo.op) {
     case 'start':
-      if (!stands.has(state)) return null;
+      if (!stopped.has(state)) return null;
       return did(
         control.start(container),
         ground.engine.swarm?.has(container) ? `${name} is left to Swarm, which replaces it` : `${name} started`,
@@ -60,9 +93,6 @@ async function mend(
     }
   }
 }
-
-/** States in which a container waits to be started. A restarting one is the engine's business. */
-const stands = new Set<ContainerState>(['created', 'exited', 'dead']);
 
 /** Somebody else may have done it, or removed the container, in the meantime. */
 async function did(call: Promise<void>, sentence: string): Promise<string | null> {
@@ -89,6 +119,9 @@ async function connectAll(control: Control, { container, name, networks }: Of<'c
     const network = `network ${wanted.network}`;
     try {
       await control.connect(container, wanted);
+      if (!(await control.networksOf(container)).some((one) => one.network === wanted.network)) {
+        throw new StackError('rejected', `${name} is still not connected to ${network}`);
+      }
       done.push(`back on ${network}${addresses === '' ? '' : ` with ${addresses}`}`);
     } catch (error) {
       if (!isNotFound(error)) throw error;

@@ -124,31 +124,53 @@ done
 applied`;
 }
 
-/** Takes chains away, whichever program they were made with; prints `cleared` when there was something. */
-const unchaining = (chains: string): string => `${applying}
+/**
+ * Removes these chains from every variant of iptables, then lists the rules again. Prints `cleared` if there was something to remove.
+ * Sets `failed` unless the listing proves that they are gone, or the kernel does not support that variant (iptables: nft.c, xshared.c).
+ */
+const unchaining = (chains: readonly string[]): string => `${applying}
+failed= readable=
+fail() { echo "$*"; failed=1; }
+ours() { echo "$rules" | grep -qE -- '^-N (${chains.join('|')})$'; }
 for variant in $ipv4 $ipv6; do
-  # Asking for the older program's tables would make them.
+  # Listing the legacy tables would create them.
   case $variant in *-legacy) grep -qs filter /proc/net/\${variant%tables-legacy}_tables_names || continue ;; esac
-  for chain in ${chains}; do
-    $variant -w 5 -S $chain >/dev/null 2>&1 || continue
+  if rules=$($variant -w 5 -S 2>&1); then
+    readable=1
+    ours || continue
+  else
+    case $rules in *'not supported'* | *'Table does not exist'* | *'Could not fetch rule set generation id: Invalid argument'*) continue ;; esac
+  fi
+  errors=
+  for chain in ${chains.join(' ')}; do
     for hook in INPUT OUTPUT FORWARD; do
       while $variant -w 5 -D $hook -j $chain 2>/dev/null; do :; done
     done
-    $variant -w 5 -F $chain && $variant -w 5 -X $chain && echo cleared
+    $variant -w 5 -S $chain >/dev/null 2>&1 || continue
+    errors="$errors$({ $variant -w 5 -F $chain && $variant -w 5 -X $chain; } 2>&1)"
   done
-done`;
-
-export const clearHostScript = `${unchaining(hostChain)}
-true`;
-
-/** All that was done in a member's namespace. */
-export const clearScript = `${unchaining(`${cutChain} ${lossChain} ${macChain}`)}
-for link in $(outer); do
-  for handle in ${delayQueue} ${rateQueue}; do
-    tc qdisc show dev $link root | grep -q " $handle: " && tc qdisc del dev $link root handle $handle: && echo cleared
-  done
+  if ! rules=$($variant -w 5 -S 2>&1); then fail "$variant cannot list the rules: $rules"
+  elif ours; then fail "$variant still lists our rules: $errors"
+  else echo cleared
+  fi
 done
-true`;
+[ -n "$readable$failed" ] || fail "iptables cannot list the rules: \${rules:-}"`;
+
+export const clearHostScript = `${unchaining([hostChain])}
+[ -z "$failed" ]`;
+
+/** Removes every chain and queue of ours from a member's namespace; exits 0 only if they are confirmed to be gone. */
+export const clearScript = `${unchaining([cutChain, lossChain, macChain])}
+has_queue() {
+  queues=$(tc qdisc show dev $link 2>&1) || { fail "tc cannot list the queues of $link: $queues"; return 1; }
+  echo "$queues" | grep -qE "^qdisc [^ ]+ (${delayQueue}|${rateQueue}): "
+}
+for link in $(outer); do
+  has_queue || continue
+  errors=$(tc qdisc del dev $link root handle ${delayQueue}: 2>&1 || tc qdisc del dev $link root handle ${rateQueue}: 2>&1)
+  if has_queue; then fail "tc still lists our queue on $link: $errors"; else echo cleared; fi
+done
+[ -z "$failed" ]`;
 
 /** Ends with 0 where the kernel has sch_netem. Tried on a pair of interfaces that nobody uses, so that nobody feels it. */
 export const netemScript = `

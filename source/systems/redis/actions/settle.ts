@@ -70,6 +70,9 @@ export async function putBack(
       const node = redis.find((other) => other.member.name === member);
       if (node === undefined || (await priorityOf(node)) === priority) return null; // gone, and its setting with it
       await setPriority(node, priority);
+      const now = await priorityOf(node);
+      if (now !== priority)
+        throw new StackError('rejected', `replica-priority of ${member} is still ${now}, not ${priority}`);
       return `replica-priority of ${member} is ${priority} again`;
     }),
   );
@@ -105,6 +108,8 @@ async function demoteSecondMasters(nodes: Nodes, masterName: string): Promise<st
   if (right === null) return [];
   const wrong = masters.filter((node) => node !== right);
   for (const node of wrong) await follow(node, { ip, port });
+  const [still] = await mastersAmong(wrong);
+  if (still !== undefined) throw new StackError('rejected', `${still.member.name} is still a second master`);
   return wrong.map((node) => `${node.member.name} follows ${right.member.name}`);
 }
 

@@ -1,0 +1,22 @@
+import { toProblem } from '../../base/errors.ts';
+import type { Unhealed } from '../../stack/snapshot.ts';
+import { isLeftBehind, isOfLedgers } from './heal.ts';
+import { isOnEngine, openJournal } from './journal.ts';
+
+/** The faults and changes of a stack that should have been undone by now. Leftover test writes break nothing and do not count. */
+export async function readUnhealed(
+  env: NodeJS.ProcessEnv,
+  project: string,
+  engine: string,
+): Promise<readonly Unhealed[]> {
+  const { entries, unreadable } = await openJournal({ env, project })
+    .list()
+    .catch((error: unknown) => ({ entries: [], unreadable: [toProblem(error).message] }));
+  const unhealed: Unhealed[] = unreadable.map((error) => ({ what: 'an unreadable journal entry', since: null, error }));
+  for (const entry of entries) {
+    if (!isOnEngine(env, entry, engine) || isOfLedgers(entry) || !(await isLeftBehind(entry, Date.now()))) continue;
+    const { what, createdAt: since, failure } = entry;
+    unhealed.push({ what, since, ...(failure === undefined ? {} : { error: failure }) });
+  }
+  return unhealed;
+}
