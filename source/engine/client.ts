@@ -1,11 +1,12 @@
+import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import { type Candidate, hostIn } from './address.ts';
-import { connectUnixSocket } from './listeners/unix-socket.ts';
 import type { Line } from './ssh/line.ts';
 import { readText } from './surroundings.ts';
 
@@ -49,6 +50,20 @@ function toSocket(path: () => Promise<string>, maxFreeSockets: number): Agent {
         .then((socket) => done(null, socket), done);
     },
   });
+}
+
+/** A socket whose backlog is full refuses with EAGAIN (connect(2)), as a forwarder's does; nothing was sent yet. */
+export async function connectUnixSocket(path: string): Promise<Socket> {
+  for (let pauseMs = 5; ; pauseMs *= 1.5) {
+    const socket = connect(path);
+    try {
+      await once(socket, 'connect');
+      return socket;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || pauseMs > 1_000) throw error;
+    }
+    await sleep(pauseMs);
+  }
 }
 
 /**

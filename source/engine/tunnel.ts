@@ -1,7 +1,6 @@
 import type { Server, Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { PassThrough, pipeline } from 'node:stream';
-import { listenPrivately } from './listeners/private-listener.ts';
 import { isNotFound } from './request.ts';
 import type { Engine } from './types.ts';
 
@@ -48,6 +47,7 @@ function close({ server, sockets }: Listener): void {
 
 /** `forget` is called when the container is gone, and the listener with it. */
 async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
+  const { listenPrivately } = await import('./listeners/private-listener.ts');
   const sockets = new Set<Socket>();
   // A way goes to whoever waits when it stands. Were it its asker's alone, then on an engine that is slower than the askers'
   // deadline none would ever get through, and their next tries would keep it slow.

@@ -6,7 +6,6 @@ import { StackError } from '../../base/errors.ts';
 import { sshTarget } from '../address.ts';
 import { type FarSide, farSideIn, lookAround } from './far-side.ts';
 import { controlOf, isUp, type Master, startMaster } from './master.ts';
-import { openRelay } from './relay.ts';
 
 /** The way to an engine by ssh: one login for the whole process, made again by whoever needs it after it was cut. */
 export type Line = {
@@ -110,6 +109,7 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
     },
     async forward(host, port) {
       const target = `[${host}]:${port}`;
+      const { openRelay } = await import('./relay.ts');
       const local = ports.get(target) ?? openRelay(() => currentPath(target));
       ports.set(target, local);
       local.catch(() => ports.delete(target));

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
+import { connectUnixSocket } from '../client.ts';
 import { listenPrivately } from '../listeners/private-listener.ts';
-import { connectUnixSocket } from '../listeners/unix-socket.ts';
 
 /**
  * A private port that leads to the Unix socket at `currentPath()`. ssh cannot restrict a forwarded TCP port to one user, but its

@@ -1,5 +1,4 @@
 import type { Graphs } from '../../base/topology.ts';
-import { allowBrowser } from '../../engine/listeners/private-listener.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { publishedEndpoint } from './endpoints.ts';
 
@@ -25,7 +24,7 @@ export async function graphsOf(
   for (const [by, port] of doors) {
     const details = running.find(({ container }) => container.service === by);
     const way = details && (await publishedEndpoint(engine, details, port));
-    if (way?.via === 'ssh') allowBrowser(way.port);
+    if (way?.via === 'ssh') (await import('../../engine/listeners/private-listener.ts')).allowBrowser(way.port);
     if (way) return { graphs: { by, port: way.port } };
   }
   return {};
