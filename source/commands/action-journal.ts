@@ -70,20 +70,24 @@ export function openActionJournal({
     },
     async settle() {
       if (users === 0 && (await holderOf(folder)) !== null) return; // who changes it now is told by `keep`
+      const isLeft = (entry: JournalEntry): boolean =>
+        entry.drill === action && !own.has(entry.id) && isOnEngine(env, entry, engine);
       await healJournals({
         ...healing,
         env,
         journals: [journal],
-        which: (entry) => entry.drill === action && !own.has(entry.id) && isOnEngine(env, entry, engine),
+        which: isLeft,
         now: Date.now,
         say: () => {},
         hurried: true,
-      }).catch((error: unknown) => {
+      }).catch(async (error: unknown) => {
+        const left = (await journal.list()).entries.filter(isLeft).flatMap(({ undo }) => undo);
+        if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
         // As for a member that does not answer yet: it may be asked again.
         throw new StackError('unreachable', toProblem(error).message, { cause: error });
       });
     },
-    async keep(what, undo) {
+    async keep(what, undo, { maxMs = keptMs } = {}) {
       users += 1;
       held ??= take(folder);
       try {
@@ -104,7 +108,7 @@ export function openActionJournal({
           drill: action,
           what,
           createdAt: now,
-          deadlineAt: now + keptMs,
+          deadlineAt: now + maxMs,
           undo,
           owner,
         };

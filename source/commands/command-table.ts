@@ -60,7 +60,7 @@ export const commands: Readonly<Record<string, Command>> = {
     flags: ['json', 'wait', 'timeout', 'from', 'at', 'heartbeat'],
     does: 'one report of the stack',
     more: ['The verdict with its reasons, how much more the stack can lose, and every member.'],
-    exits: { ...verdicts, 69: 'no engine' },
+    exits: { ...verdicts, 3: 'unknown, also when no engine answers' },
     examples: [
       'paws-top status',
       'paws-top status --wait --timeout 60',
@@ -111,7 +111,9 @@ export const commands: Readonly<Record<string, Command>> = {
     most: 0,
     flags: [],
     does: 'undo every fault that is still in the journal',
-    more: ['The journal has what drills have broken and not mended yet. With none in it there is nothing to do.'],
+    more: [
+      'The journal lists the faults and temporary changes that are not undone yet. An entry stays until its undo is confirmed.',
+    ],
     exits: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top heal'],
   },
@@ -238,9 +240,11 @@ export const commands: Readonly<Record<string, Command>> = {
     words: 'FILE',
     most: 1,
     fill: 'file',
-    flags: ['yes'],
+    flags: ['yes', 'inPlace'],
     does: 'all databases back from such a file, into whoever leads',
-    more: ['Says first which databases are replaced, and asks. Roles that exist keep their passwords.'],
+    more: [
+      'Lists the databases that are replaced, and asks. Loads the backup beside the old data and swaps at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
+    ],
     exits: changing,
     examples: ['paws-top restore stack.sql.gz'],
   },

@@ -83,6 +83,11 @@ export const flagTable = {
   list: { type: 'boolean', default: false, does: 'print the drills there are' },
   dryRun: { type: 'boolean', default: false, does: 'print what would be done, and do nothing' },
   yes: { type: 'boolean', default: false, does: 'do not ask' },
+  inPlace: {
+    type: 'boolean',
+    default: false,
+    does: 'drop the old data first, for a disk without room for both copies',
+  },
   yesRemote: { type: 'boolean', default: false, does: 'do not ask, on an engine elsewhere either' },
   app: {
     type: 'string',

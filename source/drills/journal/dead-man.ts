@@ -72,7 +72,8 @@ export type DeadManOptions = DeadManOrder & {
 
 const graceMs = 2_000;
 const retryMs = 2_000;
-/** After an entry's deadline; then the journal is left to the next start. */
+const maxRetryMs = 30_000;
+/** After an entry's deadline or its owner's death; then the journal is left to the next start. */
 const giveUpMs = 600_000;
 /** As many looks without any entry: the owner thought better of it. */
 const mostEmptyLooks = 120;
@@ -85,6 +86,7 @@ export async function deadMan(options: DeadManOptions): Promise<void> {
   process.stdout.write(ready);
   let loaded = await means().catch(() => null);
   let seen = false;
+  let failures = 0;
   let deadSince: number | null = null;
   for (let looks = 0; ; looks++) {
     // In this order: what the dead have written is all there is.
@@ -105,7 +107,10 @@ export async function deadMan(options: DeadManOptions): Promise<void> {
     if (due.length > 0) loaded ??= await means().catch(() => null);
     const failed =
       due.length > 0 && !(loaded !== null && (await undone(options, loaded, new Set(due.map(({ id }) => id)))));
-    if (failed) await sleep(retryMs);
+    failures = failed ? failures + 1 : 0;
+    if (failed && deadSince !== null && performance.now() - deadSince >= giveUpMs) return;
+    // Quick for the first minute, in which an engine may be restarting.
+    if (failed) await sleep(failures * retryMs < 60_000 ? retryMs : maxRetryMs);
     else if (due.length === 0) await sleep(deadSince === null ? lookMs : graceMs);
   }
 }

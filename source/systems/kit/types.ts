@@ -144,7 +144,8 @@ export type ActionMeans = {
   readonly unsettled: () => Promise<readonly string[]>;
   /**
    * Puts right what an earlier change has left behind, which could not be at the time: a member did not answer. Before
-   * anything is changed for a while, or as it is now would be taken for as it was. @throws StackError where it can't be yet
+   * anything is changed for a while, or as it is now would be taken for as it was. @throws StackError where it can't be yet;
+   * a `SystemUndo` that fails changes no such setting, and only stays in the journal
    */
   readonly settle: () => Promise<void>;
   /**
@@ -155,6 +156,8 @@ export type ActionMeans = {
   readonly keep: (
     what: string,
     undo: readonly (ActionUndo | ContainerUndo)[],
+    /** `maxMs`: after this time the change is undone although this process is still running. Default: one hour. */
+    options?: { readonly maxMs?: number },
   ) => Promise<(how?: { readonly left: boolean }) => Promise<void>>;
 };
 
