@@ -7,6 +7,7 @@ import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { survey } from '../systems/find/survey.ts';
 import { readUnstreamed } from '../systems/kit/facts-lines.ts';
 import { createUnread } from '../systems/kit/facts-unread.ts';
+import { findUnverified } from './checks-tls.ts';
 import { readEngineFacts } from './facts-engine.ts';
 import { readMachineFacts } from './facts-machine.ts';
 import { nothingExamined, readStackFacts } from './facts-stack.ts';
@@ -71,6 +72,7 @@ async function readAll(engine: Engine, means: FactsMeans): Promise<Read> {
   return {
     ...system,
     engine: surroundings.engine,
+    unverified: findUnverified(engine, access, containers),
     containers,
     compose: project && { file: project.file, ...(project.own ? {} : { again: againBy(project) }) },
     unread: [...unread, ...surroundings.unread, ...system.unread],
