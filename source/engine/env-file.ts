@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { StackError } from '../base/errors.ts';
 import { interpolate, type Variables } from './compose/compose-variables.ts';
+import { decode, maxFileBytes, readBytes } from './text-file.ts';
 
 /**
  * The variables of an `.env` as Compose reads them, which Node's own reader does not: `NAME: value`, `$OTHER` filled in,
@@ -8,35 +8,69 @@ import { interpolate, type Variables } from './compose/compose-variables.ts';
  * @throws StackError `usage` with the line that Compose refuses too. Never its value, which may be a secret.
  */
 export async function readEnvFile(path: string, given: Variables): Promise<Record<string, string>> {
-  const bytes = await readFile(path).catch((cause: unknown) => {
-    throw new StackError('usage', `${path} cannot be read`, { cause });
+  const text = new TextDecoder().decode(await readBytes(path)); // Compose passes on what is not UTF-8
+  const entries = [...envEntries(text, given)].map((entry) => {
+    if ('value' in entry) return [entry.name, entry.value];
+    const encoding = text.includes('\0') ? ': save the file as UTF-8' : '';
+    throw new StackError('usage', `${path}, line ${entry.line}: ${entry.problem}${encoding}`);
   });
-  const text = new TextDecoder().decode(bytes); // Compose passes on what is not UTF-8, so it is no reason to stop
-  const found: Record<string, string> = {};
-  for (let at = nextEntry(text, 0); at < text.length; at = nextEntry(text, at)) {
-    const refuse = (what: string) => {
-      const encoding = text.includes('\0') ? ': save the file as UTF-8' : '';
-      return new StackError('usage', `${path}, line ${text.slice(0, at).split('\n').length}: ${what}${encoding}`);
-    };
-    const key = matchAt(/(?:export\s+)?([\p{L}\p{N}_.[\]-]*)[^\S\n]*(?:([=:])[^\S\n]*|\n|$)/uy, text, at);
-    if (key === null) throw refuse('this is no NAME=value');
-    at += key[0].length;
-    if (key[2] === undefined) continue; // a name alone is taken from the environment
-    const quoted = /["']/.test(text.charAt(at));
-    const value = matchAt(quoted ? /(["'])((?:\\.|(?!\1)[^\\])*)\1/sy : /()([^\n]*)/y, text, at);
-    if (value === null) throw refuse('a quote is not closed');
-    at += value[0].length;
-    found[key[1] ?? ''] = readValue(value[1] ?? '', value[2] ?? '', { ...found, ...given });
-  }
-  return found;
+  return Object.fromEntries(entries);
 }
 
-/** Past blanks, empty lines and comments. */
-const nextEntry = (text: string, at: number): number => at + (matchAt(/(?:\s|#[^\n]*)*/y, text, at)?.[0].length ?? 0);
+/** The entries whose names start with `prefix`, from a file that may belong to another program and follow other rules. */
+export async function readEnvEntries(path: string, given: Variables, prefix: string): Promise<readonly EnvEntry[]> {
+  const text = decode(await readBytes(path));
+  return text.includes(prefix) ? [...envEntries(text, given)].filter(({ name }) => name.startsWith(prefix)) : [];
+}
 
-function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
-  pattern.lastIndex = at;
-  return pattern.exec(text);
+export type EnvEntry = { readonly name: string; readonly line: number } & (
+  | { readonly value: string }
+  | { readonly problem: string }
+);
+
+/** After an invalid entry, parsing continues on the next line. */
+function* envEntries(text: string, given: Variables): Generator<EnvEntry> {
+  const variables: Record<string, string | undefined> = Object.assign(Object.create(null), given);
+  let [at, line, expandedLength] = [0, 1, 0];
+  const take = (pattern: RegExp): RegExpExecArray | null => {
+    pattern.lastIndex = at;
+    const match = pattern.exec(text);
+    at += match?.[0].length ?? 0;
+    line += (match?.[0].split('\n').length ?? 1) - 1;
+    return match;
+  };
+  const restOfLine = /()([^\n]*)/y;
+  while (at < text.length) {
+    if (take(/\s+|#[^\n]*/y) !== null) continue;
+    const start = line;
+    const key = take(/(?:export\s+)?([\p{L}\p{N}_.[\]-]*)[^\S\n]*(?:([=:])[^\S\n]*|\n|$)/uy);
+    if (key === null) {
+      yield {
+        name: /^\w*/.exec(take(restOfLine)?.[0] ?? '')?.[0] ?? '',
+        line: start,
+        problem: 'this is no NAME=value',
+      };
+      continue;
+    }
+    const [, name = '', separator] = key;
+    if (separator === undefined) continue; // a name alone is taken from the environment
+    const match = take(/["']/.test(text.charAt(at)) ? /(["'])((?:\\.|(?!\1)[^\\])*)\1/sy : restOfLine);
+    if (match === null) {
+      take(restOfLine);
+      yield { name, line: start, problem: 'a quote is not closed' };
+      continue;
+    }
+    const [, quote = '', typed = ''] = match;
+    // Variables that are defined by each other can double in length on every line.
+    for (const [, used = ''] of typed.matchAll(/\$\{?(\w+)/g)) expandedLength += variables[used]?.length ?? 0;
+    if (expandedLength > 4 * maxFileBytes) {
+      yield { name, line: start, problem: 'the file is too large once its variables are expanded' };
+      return;
+    }
+    const value = readValue(quote, typed, variables);
+    variables[name] = given[name] ?? value;
+    yield { name, line: start, value };
+  }
 }
 
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$' };

@@ -1,20 +1,76 @@
 import { isUtf8 } from 'node:buffer';
-import { readFile } from 'node:fs/promises';
+import { closeSync, constants, createReadStream, fstatSync, openSync } from 'node:fs';
+import { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
+import { isatty, ReadStream } from 'node:tty';
+import { getSystemErrorMap } from 'node:util';
 import { StackError } from '../base/errors.ts';
 
+const mebibyte = 2 ** 20;
+/** The size limit of project files, drill files and `.env` files. */
+export const maxFileBytes = mebibyte;
+const pipeTimeoutMs = 30_000;
+
 /**
- * A text file that somebody wrote: UTF-8, or UTF-16 where its byte-order mark says so. Another code page is not guessed.
- * @throws StackError `usage`: one sentence with what to do
+ * Reads a user's text file: UTF-8, or UTF-16 if it has a byte-order mark. Other encodings are not guessed.
+ * @throws StackError `usage`
  */
-export async function readText(path: string): Promise<string> {
-  const bytes = await readFile(path).catch((cause: unknown) => {
-    throw new StackError('usage', `${path} cannot be read`, { cause });
-  });
-  const utf16 = encodingByMark[bytes.toString('hex', 0, 2)];
-  const text = new TextDecoder(utf16 ?? 'utf-8').decode(bytes);
-  if (utf16 !== undefined || (isUtf8(bytes) && !text.includes('\0'))) return text;
+export async function readText(path: string, maxBytes = maxFileBytes): Promise<string> {
+  const bytes = await readBytes(path, maxBytes);
+  const text = decode(bytes);
+  if (utf16Of(bytes) !== undefined || (isUtf8(bytes) && !text.includes('\0'))) return text;
   const line = text.split('\n').findIndex((each) => /[\0\uFFFD]/.test(each)) + 1;
   throw new StackError('usage', `${path} is not in UTF-8, which line ${line} shows: save it as UTF-8`);
 }
 
+/** Decodes by the byte-order mark, else as UTF-8. Invalid bytes become U+FFFD. */
+export const decode = (bytes: Buffer): string => new TextDecoder(utf16Of(bytes) ?? 'utf-8').decode(bytes);
+
 const encodingByMark: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
+const utf16Of = (bytes: Buffer): string | undefined => encodingByMark[bytes.toString('hex', 0, 2)];
+
+/** A pipe such as `--config <(…)` can be read only once, but the file is needed at every connect. */
+const streamed = new Map<string, Promise<Buffer>>();
+
+/** Reads a file, pipe or device, and stops as soon as it exceeds `maxBytes`. @throws StackError `usage` */
+export async function readBytes(path: string, maxBytes = maxFileBytes): Promise<Buffer> {
+  try {
+    return await (streamed.get(path) ?? openAndRead(path, maxBytes));
+  } catch (error) {
+    const { errno, message } = error as NodeJS.ErrnoException;
+    if (errno === undefined) throw error;
+    throw new StackError('usage', `${path} cannot be read: ${getSystemErrorMap().get(errno)?.[1] ?? message}`);
+  }
+}
+
+function openAndRead(path: string, maxBytes: number): Promise<Buffer> {
+  // A blocking open or read of a pipe occupies a thread that process.exit() waits for, so Ctrl+C would hang.
+  const fd = openSync(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
+  const stats = fstatSync(fd);
+  if (stats.isFile() && stats.size > maxBytes) {
+    closeSync(fd);
+    throw tooLarge(path, maxBytes);
+  }
+  if (!stats.isFIFO() && !isatty(fd)) return collect(createReadStream(path, { fd }), path, maxBytes);
+  const stream = stats.isFIFO() ? new Socket({ fd, writable: false }) : new ReadStream(fd);
+  stream.setTimeout(pipeTimeoutMs, () => {
+    stream.destroy(new StackError('usage', `${path} cannot be read: no data arrived for ${pipeTimeoutMs / 1000} s`));
+  });
+  const bytes = collect(stream, path, maxBytes);
+  streamed.set(path, bytes);
+  return bytes;
+}
+
+async function collect(stream: Readable, path: string, maxBytes: number): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of stream as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    if (size > maxBytes) throw tooLarge(path, maxBytes);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+const tooLarge = (path: string, maxBytes: number): StackError =>
+  new StackError('usage', `${path} is too large: the size limit is ${maxBytes / mebibyte} MiB`);

@@ -37,6 +37,6 @@ test.each([
 test('a file that is not there is said to be so', async () => {
   await expect(readText(join(folder, 'none'))).rejects.toMatchObject({
     kind: 'usage',
-    message: `${join(folder, 'none')} cannot be read`,
+    message: `${join(folder, 'none')} cannot be read: no such file or directory`,
   });
 });

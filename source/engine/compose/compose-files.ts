@@ -6,6 +6,9 @@ import type { ContainerDetails } from '../types.ts';
 import { composeDir } from './compose-dir.ts';
 import { isShipped } from './shipped.ts';
 
+/** Generated compose files can be much larger than files written by hand. */
+const maxComposeBytes = 4 * 2 ** 20;
+
 /** The files of a project. */
 export type ComposeFiles = {
   readonly path: string;
@@ -54,7 +57,7 @@ export async function readComposeFiles(
   readonly defaults: Readonly<Record<string, string | undefined>>;
 }> {
   const found = envFiles ?? [join(folder, '.env')].filter((at) => existsSync(at));
-  const texts = await Promise.all([path, ...overrides].map(readText));
+  const texts = await Promise.all([path, ...overrides].map((each) => readText(each, maxComposeBytes)));
   const defaults = await Promise.all(found.map((at) => readEnvFile(at, env)));
   return { texts, envFiles: found, defaults: Object.assign({}, ...defaults) };
 }
