@@ -14,27 +14,26 @@ export type App =
     }
   | { readonly command: string };
 
-const keys = ['url', 'method', 'headers', 'body', 'status', 'text', 'command'] as const;
+/** Reports a problem, and the key that has it. */
+type Fail = (problem: string, key?: string) => never;
 
 /** A URL, an application with more to it, or a list of both. `fail` is told what is wrong, as the end of a sentence. */
-export function appsIn(value: unknown, fail: (what: string) => never): readonly App[] {
+export function appsIn(value: unknown, fail: Fail): readonly App[] {
   if (value === undefined || value === null) return [];
   return (Array.isArray(value) ? value : [value]).map((one: unknown) => appIn(one, fail));
 }
 
-function appIn(value: unknown, fail: (what: string) => never): App {
+function appIn(value: unknown, fail: Fail): App {
   if (typeof value === 'string') return { url: urlIn(value, fail) };
   if (typeof value !== 'object' || value === null) return fail('an app is a URL, or has the keys url or command');
   const given = value as Readonly<Record<string, unknown>>;
-  const odd = Object.keys(given).find((key) => !(keys as readonly string[]).includes(key));
-  if (odd !== undefined) return fail(`an app has no key "${odd}"; allowed are ${keys.join(', ')}`);
   const { url, command, method, headers, body, status, text } = given;
   if (typeof command === 'string' && command.trim() !== '' && url === undefined) return { command };
   if (typeof url !== 'string') return fail('an app needs a url or a command');
   if (status !== undefined && !/^[1-5]\d\d$/.test(String(status)))
-    return fail('the status of an app is a number such as 200');
+    return fail('the status of an app is a number such as 200', 'status');
   if (method !== undefined && !/^[a-z-]+$/i.test(String(method)))
-    return fail('the method of an app is a word such as POST');
+    return fail('the method of an app is a word such as POST', 'method');
   return {
     url: urlIn(url, fail),
     ...(method === undefined ? {} : { method: String(method).toUpperCase() }),
@@ -46,13 +45,13 @@ function appIn(value: unknown, fail: (what: string) => never): App {
 }
 
 /** It may have a password in it, and is not repeated. */
-function urlIn(text: string, fail: (what: string) => never): string {
+function urlIn(text: string, fail: Fail): string {
   const url = URL.parse(text);
   if (url !== null && !isDecodable(`${url.username}:${url.password}`))
-    return fail('a % in the password of an app is written %25');
+    return fail('a % in the password of an app is written %25', 'url');
   return url !== null && /^https?:$/.test(url.protocol)
     ? text
-    : fail('the URL of an app begins with http:// or https://');
+    : fail('the URL of an app begins with http:// or https://', 'url');
 }
 
 function isDecodable(text: string): boolean {
@@ -64,7 +63,7 @@ function isDecodable(text: string): boolean {
   }
 }
 
-function namedTexts(value: unknown, fail: (what: string) => never): Readonly<Record<string, string>> {
+function namedTexts(value: unknown, fail: Fail): Readonly<Record<string, string>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return fail('headers of an app have names');
   const headers = Object.entries(value).map(
     ([name, one]) =>
@@ -75,5 +74,5 @@ function namedTexts(value: unknown, fail: (what: string) => never): Readonly<Rec
   );
   return headers.every(([name, text]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~\x80-\xff]*$/.test(text))
     ? Object.fromEntries(headers)
-    : fail('a header of an app is a name and one line of Latin letters, such as Accept: text/html');
+    : fail('a header of an app is a name and one line of Latin letters, such as Accept: text/html', 'headers');
 }

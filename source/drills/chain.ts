@@ -1,19 +1,31 @@
-import { type App, appsIn } from '../base/app.ts';
+import { basename, extname } from 'node:path';
+import type { App } from '../base/app.ts';
+import { StackError } from '../base/errors.ts';
+import { suggest } from '../base/nearest.ts';
+import { type Path, parseUserDocument, quote } from '../engine/files/document.ts';
+import { validate } from '../engine/files/validate.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Break, Drill, Expectation, Fault, Measured, Selector } from '../systems/kit/drills/types.ts';
+import type {
+  Break,
+  Drill,
+  Expectation,
+  Fault,
+  Limits,
+  LimitsBySystem,
+  Measured,
+  Seen,
+  Selector,
+} from '../systems/kit/drills/types.ts';
 import { catalogue, expected } from './catalogue.ts';
-import { type Limits, type LimitsBySystem, limitsOf } from './chain-limits.ts';
-import { type Fields, readYaml, type Value } from './chain-nodes.ts';
-import { measuredSystems, passing, toldBy } from './measured.ts';
-import { requestCalled, requestNames } from './requests.ts';
-import { roleOf, selectors } from './targets.ts';
+import { findDrill } from './choose.ts';
+import { noFacts } from './facts.ts';
+import { type Condition, drillFileSchema, type FaultEntry, type StepEntry } from './file/schema.ts';
+import { fitted } from './fit.ts';
+import { measuredSystems, membersOf, toldBy } from './measured.ts';
+import { requestCalled } from './requests.ts';
+import { roleOf, selectors, systemOf } from './targets.ts';
 
-/** What is awaited between drills: everything ok, or that system takes writes. */
-const conditions = (): readonly Condition[] => [
-  'ok',
-  ...measuredSystems().flatMap((system) => (passing(system) === null ? [`${system}.writable` as const] : [])),
-];
-export type Condition = 'ok' | `${Measured}.writable`;
+export type { Condition };
 
 /** `drill`: a catalogue's id, or `slow-network:redis2`; or a drill of the file's own. */
 export type ChainStep =
@@ -23,168 +35,174 @@ export type ChainStep =
 
 export type Chain = { readonly name: string; readonly steps: readonly ChainStep[]; readonly apps: readonly App[] };
 
-const mostSteps = 200;
-const longestWaitMs = 3_600_000;
-const usualWithinMs = 60_000;
-const stepKeys = ['drill', 'break', 'wait', 'until'] as const;
-const plainFaults = ['kill', 'stop', 'pause', 'restart', 'crash', 'isolate'] as const;
-const faultKinds = (): readonly Fault['kind'][] => [
-  ...new Set([...plainFaults, 'partition', 'delay', 'loss', 'rate', ...requestNames()] as Fault['kind'][]),
-];
-const faultKeys = ['target', 'from', 'delay', 'jitter', 'percent', 'kbit'] as const;
+/** The stack that a drill file is about to run on. `hasApps`: flags or the project file name an application. */
+export type ChainStack = { readonly seen: Seen; readonly hasApps: boolean };
+
+/** `fail` takes a path relative to the step or fault being read. */
+type Context = { readonly stack: ChainStack | undefined; fail(path: Path, problem: string): never };
+
+const defaultWithinMs = 60_000;
 
 /**
- * Reads a chain of drills from YAML. `fallback` is its name where it gives itself none.
- * @throws StackError `usage`: one sentence with the line and what is allowed there
+ * Parses a drill file. With `stack`, every step is also checked against the stack, so that a mistake in a late step is
+ * reported before the first one breaks anything. Without it, the result is good only as a check of the file.
+ * @throws StackError `usage` with the file, the line and the problem
  */
-export function parseChain(text: string, fallback: string): Chain {
-  const file = readYaml(text).fields('a chain', ['name', 'app', 'steps']);
-  const name = file.take('name')?.text('name') ?? fallback;
-  const items =
-    file.take('steps')?.items('steps') ?? file.fail('a chain needs steps: what is done one after the other');
-  if (items.length > mostSteps) file.fail(`a chain has at most ${mostSteps} steps, this one ${items.length}`);
-  const steps = items.map((item, index) => stepOf(item, name, index + 1));
-  if (!steps.some((step) => step.kind === 'drill'))
-    file.fail('a chain needs a step that breaks something: drill or break');
-  const app = file.take('app');
-  return { name, steps, apps: app === null ? [] : appsIn(app.plain(), app.fail) };
-}
-
-function stepOf(item: Value, chain: string, number: number): ChainStep {
-  const all = [...stepKeys, ...faultKeys, 'within', 'expect', 'hold', 'beyond-tolerance'];
-  const given = item.fields('a step', all).keys;
-  const kinds = stepKeys.filter((key) => given.includes(key));
-  const kind = kinds[0];
-  if (kind === undefined || kinds.length > 1) return item.fail(`a step is exactly one of ${stepKeys.join(', ')}`);
-  switch (kind) {
-    case 'wait': {
-      const wait = need(item.fields('a wait', ['wait']), 'wait');
-      const ms = wait.duration('wait');
-      return ms <= longestWaitMs ? { kind, ms } : wait.fail('a wait is an hour at most');
-    }
-    case 'until': {
-      const fields = item.fields('an until', ['until', 'within']);
-      const condition = need(fields, 'until').oneOf('until', conditions());
-      return { kind, condition, withinMs: fields.take('within')?.duration('within') ?? usualWithinMs };
-    }
-    case 'drill': {
-      const fields = item.fields('a drill', ['drill', 'expect']);
-      return { kind, drill: idOf(need(fields, 'drill')), limits: limitsOf(fields.take('expect')) };
-    }
-    case 'break':
-      return ownDrill(item, chain, number);
-  }
-}
-
-const need = (fields: Fields, key: string): Value => fields.take(key) ?? fields.fail(`${key} is missing`);
-
-function idOf(value: Value): string {
-  const id = value.text('drill');
-  const [name = '', ...member] = id.split(':');
-  const known = catalogue.map((drill) => drill.id);
-  return known.includes(name.toLowerCase())
-    ? [name.toLowerCase(), ...member].join(':')
-    : value.fail(`no drill is called "${id}"; there are ${known.join(', ')}`);
-}
-
-/** A step that breaks something of its own: one fault in place, or a list of faults that come at once. */
-function ownDrill(item: Value, chain: string, number: number): ChainStep {
-  const own = ['break', 'hold', 'expect', 'beyond-tolerance'];
-  const what = item.fields('a break', [...own, ...faultKeys]).take('break');
-  const several = what?.isList() === true;
-  const fields = item.fields(several ? 'a break of several faults' : 'a break', several ? own : [...own, ...faultKeys]);
-  const list = need(fields, 'break');
-  const breaks = several
-    ? list.items('break').map((one) => breakOf(one.fields('a fault', ['fault', 'after', ...faultKeys]), 'fault'))
-    : [breakOf(fields, 'break')];
-  const limits = limitsOf(fields.take('expect'));
-  const watched = measuredSystems().filter(
-    (system) => system in limits || breaks.some((one) => measuredIn(one.target) === system),
-  );
-  if (watched.length === 0) list.fail('say under expect which system is watched: the target alone does not tell');
-  const beyondTolerance = fields.take('beyond-tolerance')?.flag('beyond-tolerance') ?? false;
-  const drill: Drill = {
-    id: `${slug(chain)}-${number}`,
-    label: `step ${number}`,
-    does: `Step ${number} of "${chain}": ${breaks.map(({ fault, target, afterMs }) => `${fault.kind} of ${nameOf(target)}${afterMs === undefined ? '' : ` after ${afterMs / 1000} s`}`).join(', ')}.`,
-    breaks,
-    expects: Object.fromEntries(
-      watched.map((system) => [system, expectationOf(system, limits[system] ?? {}, beyondTolerance)]),
-    ),
-    hold: holdOf(fields.take('hold'), breaks),
-    beyondTolerance,
+export function parseChain(text: string, path: string, stack?: ChainStack): Chain {
+  // Drill files hold no passwords, so every no-break space, as in text copied from a web page, is a space.
+  const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
+  const [duplicate] = document.duplicates;
+  if (duplicate !== undefined) throw new StackError('usage', duplicate);
+  const file = validate(drillFileSchema, document);
+  const name = file.name ?? basename(path, extname(path));
+  const apps = file.app ?? [];
+  const context: Context = {
+    stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 },
+    fail: document.fail,
   };
+  const steps = file.steps.map((entry, index) => stepOf(entry, name, index + 1, within(context, 'steps', index)));
+  if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'at least one step must be a drill or a break');
+  return { name, steps, apps };
+}
+
+const within = ({ stack, fail }: Context, ...parent: Path): Context => ({
+  stack,
+  fail: (path, problem) => fail([...parent, ...path], problem),
+});
+
+function stepOf(entry: StepEntry, chain: string, number: number, context: Context): ChainStep {
+  const { stack, fail } = context;
+  if ('wait' in entry) return { kind: 'wait', ms: entry.wait };
+  if ('until' in entry) {
+    const system = entry.until.replace(/\.writable$/, '');
+    if (stack !== undefined && system !== 'ok' && membersOf(stack.seen.snapshot, system).length === 0) {
+      fail(['until'], `cannot wait for ${entry.until}: the stack has no ${system}`);
+    }
+    return { kind: 'until', condition: entry.until, withinMs: entry.within ?? defaultWithinMs };
+  }
+  const limits = entry.expect ?? {};
+  const drill = 'drill' in entry ? idOf(entry.drill, context) : customDrill(entry, chain, number, context);
+  if (stack !== undefined) checkLimits(drill, limits, stack, context);
   return { kind: 'drill', drill, limits };
 }
 
-function breakOf(fields: Fields, key: 'break' | 'fault'): Break {
-  const kind = need(fields, key).oneOf(key, faultKinds());
-  const target = targetOf(need(fields, 'target'));
-  const taken = ownKeys[kind] ?? [];
-  for (const extra of faultKeys) {
-    if (extra === 'target' || taken.includes(extra)) continue;
-    fields
-      .take(extra)
-      ?.fail(`${kind} takes no "${extra}"${taken.length === 0 ? '' : `; it takes ${taken.join(' and ')}`}`);
-  }
-  const afterMs = key === 'fault' ? (fields.take('after')?.duration('after') ?? 0) : 0;
-  return { fault: faultOf(kind, fields), target, ...(afterMs === 0 ? {} : { afterMs }) };
+function idOf(typed: string, { fail }: Context): string {
+  const [name = '', ...member] = typed.split(':');
+  const known = catalogue.map(({ id }) => id);
+  if (!known.includes(name.toLowerCase())) fail(['drill'], `there is no drill ${quote(name)}${suggest(name, known)}`);
+  return [name.toLowerCase(), ...member].join(':');
 }
 
-const ownKeys: Readonly<Partial<Record<Fault['kind'], readonly string[]>>> = {
+/** A limit on something that the step does not measure could only fail, and only after the fault. */
+function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainStack, { fail }: Context): void {
+  const { seen, hasApps } = stack;
+  let drill: Drill;
+  try {
+    drill = typeof step === 'string' ? findDrill(step, seen) : step;
+  } catch (error) {
+    if (error instanceof StackError) fail(['drill'], error.message);
+    throw error;
+  }
+  const measured = Object.keys(fitted(drill, seen, noFacts).expects);
+  for (const system of measuredSystems().filter((each) => each in limits && !measured.includes(each))) {
+    const reason =
+      membersOf(seen.snapshot, system).length === 0
+        ? `the stack has no ${system}`
+        : `${drill.id} measures only ${Object.keys(drill.expects).join(', ')}`;
+    fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`);
+  }
+  if (limits.app !== undefined && !hasApps) {
+    fail(['expect', 'app'], '"expect" has limits for app, but no application is named; add "app:" or use --app');
+  }
+}
+
+/** A step with faults of its own: one, or a list. */
+function customDrill(
+  entry: Extract<StepEntry, { break: unknown }>,
+  chain: string,
+  number: number,
+  context: Context,
+): Drill {
+  const breaks =
+    'target' in entry
+      ? [breakOf({ ...entry, fault: entry.break }, context)]
+      : entry.break.map((fault, index) => breakOf(fault, within(context, 'break', index)));
+  const limits = entry.expect ?? {};
+  const byRole = breaks.flatMap(({ target }) => (typeof target === 'string' ? [toldBy(roleOf(target).system)] : []));
+  const explicit = measuredSystems().filter((system) => system in limits || byRole.includes(system));
+  const seen = context.stack?.seen;
+  const byMember = breaks.flatMap(({ target }) =>
+    typeof target === 'string' || seen === undefined ? [] : [toldBy(systemOf(target.member, seen) ?? '')],
+  );
+  const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
+  if (measured.length === 0 && seen !== undefined) {
+    context.fail(['break'], 'the target does not show which system to measure; name one under "expect"');
+  }
+  const beyondTolerance = entry['beyond-tolerance'] ?? false;
+  const hold = entry.hold ?? (breaks.some(({ fault }) => requestCalled(fault.kind) === null) ? 'recovered' : 'none');
+  return {
+    id: `${slug(chain)}-${number}`,
+    label: `step ${number}`,
+    does: `Step ${number} of "${chain}": ${breaks.map(describeBreak).join(', ')}.`,
+    breaks,
+    expects: Object.fromEntries(
+      measured.map((system) => [system, expectationOf(system, limits[system] ?? {}, beyondTolerance)]),
+    ),
+    hold: typeof hold === 'number' ? { ms: hold } : hold,
+    beyondTolerance,
+  };
+}
+
+const describeBreak = ({ fault, target, afterMs }: Break): string =>
+  `${fault.kind} of ${typeof target === 'string' ? target : target.member}${afterMs === undefined ? '' : ` after ${afterMs / 1000} s`}`;
+
+const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof FaultEntry)[]>>> = {
   partition: ['from'],
   delay: ['delay', 'jitter'],
   loss: ['percent'],
   rate: ['kbit'],
 };
 
-function faultOf(kind: Fault['kind'], fields: Fields): Fault {
+function breakOf(entry: FaultEntry, context: Context): Break {
+  const own = optionsByFault[entry.fault] ?? [];
+  for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
+    if (entry[key] === undefined || own.includes(key)) continue;
+    context.fail([key], `${entry.fault} takes no "${key}"${own.length === 0 ? '' : `; it takes ${own.join(' and ')}`}`);
+  }
+  const target = targetOf(entry.target, context);
+  return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
+}
+
+function faultOf(entry: FaultEntry, { fail }: Context): Fault {
+  const required = (key: 'delay' | 'percent' | 'kbit'): number => entry[key] ?? fail([], `"${key}" is missing`);
+  const { fault: kind } = entry;
   switch (kind) {
-    case 'partition': {
-      const from = fields.take('from');
-      if (from === null || !from.isList()) {
-        from?.oneOf('from (else a list of systems)', ['all']);
-        return { kind, from: 'all' };
-      }
-      return { kind, from: from.items('from').map((one) => one.oneOf('from', systemNames)) };
-    }
-    case 'delay': {
-      const ms = need(fields, 'delay').duration('delay');
-      return { kind, ms, jitterMs: fields.take('jitter')?.duration('jitter') ?? 0 };
-    }
+    case 'partition':
+      return { kind, from: entry.from ?? 'all' };
+    case 'delay':
+      return { kind, ms: required('delay'), jitterMs: entry.jitter ?? 0 };
     case 'loss':
-      return { kind, percent: need(fields, 'percent').number('percent', 1, 100) };
+      return { kind, percent: required('percent') };
     case 'rate':
-      return { kind, kbit: need(fields, 'kbit').number('kbit', 8, 10_000_000) };
+      return { kind, kbit: required('kbit') };
     default:
       return { kind };
   }
 }
 
-/** A role, or a member's name, which has no dot in it. */
-function targetOf(value: Value): Selector {
-  const word = value.text('target');
+/** A role, else a member. Members can have dots in their names too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
+function targetOf(word: string, { stack, fail }: Context): Selector {
   const role = selectors().find((selector) => selector === word.toLowerCase());
   if (role !== undefined) return role;
-  return word.includes('.')
-    ? value.fail(`target is a member's name or one of ${selectors().join(', ')}, not "${word}"`)
-    : { member: word };
+  if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(word))) {
+    fail(['target'], `there is no role ${quote(word)}${suggest(word, selectors())}`);
+  }
+  if (stack !== undefined && systemOf(word, stack.seen) === null) {
+    const members = systemNames.flatMap((system) => membersOf(stack.seen.snapshot, system).map(({ name }) => name));
+    fail(['target'], `there is no member ${quote(word)}${suggest(word, [...members, ...selectors()])}`);
+  }
+  return { member: word };
 }
-
-const nameOf = (target: Selector): string => (typeof target === 'string' ? target : target.member);
-
-/** Which system's writes tell of it; null: a member by name, which only the stack can tell. */
-function measuredIn(target: Selector): Measured | null {
-  return typeof target === 'string' ? toldBy(roleOf(target).system) : null;
-}
-
-function holdOf(value: Value | null, breaks: readonly Break[]): Drill['hold'] {
-  if (value === null) return breaks.some(({ fault }) => lasting(fault)) ? 'recovered' : 'none';
-  const held = value.durationOr('hold', ['recovered', 'none']);
-  return typeof held === 'number' ? { ms: held } : held;
-}
-
-const lasting = ({ kind }: Fault): boolean => requestCalled(kind) === null;
 
 /** Held to the target of its system, or to what the file says. Who leads afterwards is left open. */
 function expectationOf(system: Measured, { writableMs, lost }: Limits, beyondTolerance: boolean): Expectation {

@@ -1,8 +1,10 @@
-import { dirname, resolve } from 'node:path';
-import { type App, appsIn } from '../base/app.ts';
-import { StackError } from '../base/errors.ts';
-import { hostOf } from '../base/members.ts';
-import { parseYaml } from './yaml.ts';
+import { basename, dirname, resolve } from 'node:path';
+import type { App } from '../base/app.ts';
+import type { System } from '../base/topology.ts';
+import { warnOnce } from '../base/warnings.ts';
+import { isMapping, type Path, parseUserDocument, type UserDocument } from './files/document.ts';
+import { projectSchema, type sslModes, systemSchemas } from './files/project-schema.ts';
+import { findProblems, nameOf, validate } from './files/validate.ts';
 
 /**
  * What a person says of a stack where it can't be guessed: members by their addresses, below the name of their system, and which
@@ -19,11 +21,11 @@ export type ProjectFile = {
   readonly services: Readonly<Record<string, SaidService>>;
   /** What is to survive a drill. */
   readonly apps: readonly App[];
+  /** Puts the file and the line of a service's entry before a problem. */
+  readonly describeService?: (name: string, problem: string) => string;
   /** What is said of a receiver of alerts; its variables need be set only where it is asked for. @throws StackError `usage` */
   readonly notify?: (kind: string) => unknown;
 };
-/** libpq's modes: https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION */
-export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 export type SslSettings = {
   readonly sslmode?: (typeof sslModes)[number];
   /** An absolute path, or `system` for the operating system's CAs, as in libpq. */
@@ -48,123 +50,94 @@ export type SaidSystem = {
 export type SaidService = { readonly system: string | null; readonly settings: Settings };
 
 type Env = Readonly<Record<string, string | undefined>>;
-type Named = Readonly<Record<string, unknown>>;
 
-const settings = ['port', 'tls', 'user', 'password', 'database', 'postgres', 'sslmode', 'sslrootcert'];
-
-/** @throws StackError `usage`: what is wrong, without a word of the file that may be a secret */
+/** @throws StackError `usage` with the line and the problem, but never a value that may be a secret */
 export function parseProjectFile(text: string, path: string, env: Env): ProjectFile {
-  const wrong = (what: string): StackError => new StackError('usage', `${path}: ${what}`);
-  const tree = text.trim() === '' ? {} : parseYaml(text, { asTyped: true });
-  if (tree === null) {
-    const tabbed = text.split(/\r\n?|\n/).findIndex((line) => /^ *\t/.test(line)) + 1;
-    throw wrong(
-      tabbed > 0
-        ? `line ${tabbed} begins with a tab, and YAML takes blanks alone`
-        : 'no YAML with names at its first level',
-    );
-  }
-  const { stack, hosts, services, notify, app: _, sslmode = '', sslrootcert = '', ...systems } = tree;
+  const document = parseUserDocument(text, path, ([key]) => key !== 'app');
+  for (const duplicate of document.duplicates) warnOnce(`${duplicate}; the last one is used`);
+  const tree = withoutBlanks(document.value ?? {}, []);
+  if (!isMapping(tree)) return document.fail([], 'the file must be a mapping of keys to values, such as "services:"');
 
-  const fill = (value: string, place: string): string =>
-    value.replace(/\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi, (_, twice?: string, braced?: string, plain?: string) => {
-      const found = twice ?? env[braced ?? plain ?? ''];
-      // Its name may be the rest of a password.
-      if (found === undefined) throw wrong(`${place} names a variable that is not set; a $ of its own is written $$`);
-      return found;
-    });
-  const filled = (value: unknown, place: string): unknown =>
-    typeof value === 'string'
-      ? fill(value, place)
-      : Array.isArray(value)
-        ? value.map((entry) => filled(entry, place))
-        : isNamed(value)
-          ? Object.fromEntries(Object.entries(value).map(([key, entry]) => [key, filled(entry, place)]))
-          : value;
+  // Receivers matter only to --notify: a mistake or an unset variable there must not stop the monitoring.
+  const { notify, stack, ...rest } = tree;
+  for (const problem of findProblems(projectSchema, document, { notify })) warnOnce(problem);
+  const file = validate(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
 
-  function settingIn(name: string, value: unknown, place: string): Settings[keyof Settings] {
-    if (!settings.includes(name)) throw wrong(`${place} is none of ${settings.join(', ')}`);
-    if (name === 'postgres') {
-      if (isNamed(value)) return settingsIn(value, place);
-      throw wrong(`${place} has settings of its own: { port: 5433 }`);
-    }
-    if (typeof value !== 'string') throw wrong(`${place} is a single value`);
-    const said = fill(value, place);
-    if (name === 'port') {
-      const port = /^\d+$/.test(said) ? Number(said) : 0;
-      if (port > 0 && port < 65_536) return port;
-      throw wrong(`${place} is no port`);
-    }
-    if (name === 'sslrootcert') return said === 'system' ? said : resolve(dirname(path), said);
-    if (name === 'sslmode' && !sslModes.some((mode) => mode === said))
-      throw wrong(`${place} must be one of ${sslModes.join(', ')}`);
-    if (name !== 'tls') return said;
-    if (/^(true|yes|on|false|no|off)$/i.test(said)) return /^(true|yes|on)$/i.test(said);
-    throw wrong(`${place} is true or false`);
-  }
-  const settingsIn = (value: Named, place: string): Settings =>
-    Object.fromEntries(
-      Object.entries(value).flatMap(([name, one]) =>
-        one === '' ? [] : [[name, settingIn(name, one, `${place}.${name}`)]],
-      ),
-    );
-
-  function systemIn(name: string, value: unknown): SaidSystem {
-    const { members, ...others } = isNamed(value) ? value : { members: value };
-    const entries = Array.isArray(members)
-      ? members.map((address: unknown) => [null, address] as const)
-      : Object.entries(isNamed(members) ? members : {});
-    if (entries.length === 0) throw wrong(`${name} needs members: a list of addresses, or names with an address each`);
-    const places = entries.map(([called, address]) => {
-      if (typeof address !== 'string' || address === '')
-        throw wrong(`members of ${name} are addresses, as "10.0.0.1:5432"`);
-      return { called, ...placeIn(fill(address, `${name}.members`)) };
-    });
-    const isAlone = (host: string) => places.filter((place) => place.host === host).length === 1;
-    return {
-      members: places.map(({ called, ...place }) => ({
-        name: called ?? (isAlone(place.host) ? place.host : `${place.host}:${place.port ?? ''}`),
-        ...place,
-      })),
-      settings: settingsIn(others, name),
-    };
-  }
-  function serviceIn(name: string, value: unknown): SaidService {
-    if (typeof value === 'string' && value !== '') return { system: value, settings: {} };
-    if (!isNamed(value))
-      throw wrong(`the service ${name} is a system, or has one: "${name}: { system: redis, port: 6380 }"`);
-    const { system = null, ...others } = value;
-    return { system: system === null ? null : String(system), settings: settingsIn(others, `services.${name}`) };
-  }
-  if (!isNamed(services ?? {}) && services !== '') throw wrong('services are names with a system each: "cache: redis"');
-  const hostIn = (host: unknown): string => {
-    if (typeof host === 'string' && host !== '') return fill(host, 'hosts');
-    throw wrong('hosts is a list of engines: [ssh://a, ssh://b]');
-  };
-  const engines = [hosts ?? []].flat().map(hostIn);
+  const withPaths = (settings: Settings): Settings => ({
+    ...settings,
+    ...(settings.sslrootcert && settings.sslrootcert !== 'system'
+      ? { sslrootcert: resolve(dirname(path), settings.sslrootcert) }
+      : {}),
+    ...(settings.postgres === undefined ? {} : { postgres: withPaths(settings.postgres) }),
+  });
+  const { hosts = [], sslmode, sslrootcert } = file;
+  const systems = (Object.keys(systemSchemas) as System[]).flatMap((name) => {
+    const system = file[name];
+    if (system === undefined) return [];
+    const { members, ...settings } = system;
+    return [[name, { members: withNames(members), settings: withPaths(settings) }] as const];
+  });
+  const services = Object.entries(file.services ?? {}).map(
+    ([name, { system = null, ...settings }]) => [name, { system, settings: withPaths(settings) }] as const,
+  );
   return {
     path,
-    ...(engines.length === 0 ? {} : { hosts: engines }),
-    stack: stack ? String(stack) : path.replace(/^.*\//, '').replace(/\.ya?ml$/, ''),
-    ssl: settingsIn({ sslmode, sslrootcert }, 'the file'),
-    apps: appsIn(filled(parseYaml(text)?.app, 'app'), (what) => {
-      throw wrong(what);
-    }),
-    ...(isNamed(notify) ? { notify: (kind: string) => filled(notify[kind], `notify.${kind}`) } : {}),
-    systems: Object.fromEntries(Object.entries(systems).map(([name, value]) => [name, systemIn(name, value)])),
-    services: Object.fromEntries(
-      Object.entries(isNamed(services) ? services : {}).map(([name, value]) => [name, serviceIn(name, value)]),
-    ),
+    stack: file.stack ?? basename(path).replace(/\.ya?ml$/, ''),
+    ...(hosts.length === 0 ? {} : { hosts }),
+    ssl: withPaths({ ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
+    apps: file.app ?? [],
+    ...(isMapping(notify) ? { notify: (kind: string) => expand(notify[kind], ['notify', kind], env, document) } : {}),
+    systems: Object.fromEntries(systems),
+    services: Object.fromEntries(services),
+    describeService: (name, problem) => document.describe(['services', name], problem),
   };
 }
 
-const isNamed = (value: unknown): value is Named =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+/** Combines two files of one stack. Where both have an entry, `over` wins. */
+export const mergeProjectFiles = (base: ProjectFile, over: ProjectFile): ProjectFile => ({
+  ...over,
+  ssl: { ...base.ssl, ...over.ssl },
+  apps: over.apps.length > 0 ? over.apps : base.apps,
+  systems: { ...base.systems, ...over.systems },
+  services: { ...base.services, ...over.services },
+  notify: (kind) => over.notify?.(kind) ?? base.notify?.(kind),
+  describeService: (name, problem) => (name in over.services ? over : base).describeService?.(name, problem) ?? problem,
+});
 
-/** `10.0.0.1:5432`, `[::1]:5432`, `::1`, `https://host:2379/`: as people copy them. */
-function placeIn(address: string): Place {
-  const [, scheme = '', rest = ''] = /^(?:(\w+):\/\/)?([^/]*)/.exec(address.trim()) ?? [];
-  const host = hostOf(rest);
-  const port = host === rest.replace(/^\[|\]$/g, '') ? null : Number(/\d+$/.exec(rest)?.[0]);
-  return { host, port, tls: /^(https|rediss)$/.test(scheme) };
+/** A setting without a value counts as absent. Members and services are names, not settings, and need a value. */
+function withoutBlanks(value: unknown, path: Path): unknown {
+  if (!isMapping(value) || path[0] === 'app' || path.at(-1) === 'members') return value;
+  const isOptional = (key: string): boolean =>
+    path.length === 0 ? key in projectSchema.shape : path.length > 1 || path[0] !== 'services';
+  return Object.fromEntries(
+    Object.entries(value)
+      .filter(([key, entry]) => entry !== '' || !isOptional(key))
+      .map(([key, entry]) => [key, withoutBlanks(entry, [...path, key])]),
+  );
+}
+
+/** Replaces `$NAME`, `${NAME}` and `$$` in every text value. */
+function expand(value: unknown, path: Path, env: Env, document: UserDocument): unknown {
+  const inside = (entry: unknown, key: PropertyKey): unknown => expand(entry, [...path, key], env, document);
+  if (Array.isArray(value)) return value.map(inside);
+  if (isMapping(value)) return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inside(one, key)]));
+  if (typeof value !== 'string') return value;
+  return value.replace(
+    /\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi,
+    (_, dollar?: string, braced?: string, bare?: string) =>
+      dollar ??
+      env[braced ?? bare ?? ''] ??
+      // The name of the variable is not shown: it may be the rest of a password.
+      document.fail(path, `${nameOf(path)} names a variable that is not set; write $$ for a literal $`),
+  );
+}
+
+/** Members in a list are named after their host, with the port if they share the host. */
+function withNames(members: readonly Place[] | Readonly<Record<string, Place>>): SaidSystem['members'] {
+  if (!Array.isArray(members)) return Object.entries(members).map(([name, place]) => ({ name, ...place }));
+  const byHost = Map.groupBy(members, ({ host }: Place) => host);
+  return members.map((place: Place) => ({
+    name: byHost.get(place.host)?.length === 1 ? place.host : `${place.host}:${place.port ?? ''}`,
+    ...place,
+  }));
 }

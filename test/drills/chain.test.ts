@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { parseChain } from '../../source/drills/chain.ts';
+import { type ChainStack, parseChain } from '../../source/drills/chain.ts';
 import { brokenLimits } from '../../source/drills/chain-limits.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
@@ -12,9 +12,9 @@ const file = (name: string) =>
   readFileSync(join(import.meta.dirname, '..', 'fixtures', 'chains', `${name}.yaml`), 'utf8');
 
 /** The sentence that a chain is refused with. */
-function refusal(text: string): string {
+function refusal(text: string, stack?: ChainStack): string {
   try {
-    parseChain(text, 'x');
+    parseChain(text, 'x', stack);
   } catch (error) {
     if (error instanceof StackError && error.kind === 'usage') return error.message;
     throw error;
@@ -111,73 +111,85 @@ test('words as people type them: capitals, blanks from a web page, lines of an o
   expect(pause).toMatchObject({ drill: { breaks: [{ fault: { kind: 'pause' }, target: 'redis.master' }] } });
 });
 
-describe('a chain that is not: one sentence with the line and what is allowed', () => {
+describe('an invalid file is refused with its name, the line and the problem', () => {
   test.each([
-    ['unknown-drill', /^line 4: no drill is called "patroni-leader-klil"; there are patroni-leader-kill, .*, cascade$/],
-    ['no-unit', /^line 4: wait is a time such as 800ms, 25s or 2m, not "5"$/],
-    ['no-yaml', /^line [5-6]: this is no YAML: /],
-    ['nothing-broken', /^line 1: a chain needs a step that breaks something: drill or break$/],
+    ['unknown-drill', /^x, line 4: .*"patroni-leader-klil".*did you mean "patroni-leader-kill"/],
+    ['no-unit', /^x, line 4: "wait" must be a duration/],
+    ['no-yaml', /^x, line 5: invalid YAML .* \{ is not closed/],
+    ['nothing-broken', /^x, line 1: .*a drill or a break/],
   ])('%s.yaml', (name, sentence) => {
     expect(refusal(file(name))).toMatch(sentence);
   });
 
+  const kill = (...lines: string[]) => step('break: kill', 'target: redis.master', ...lines);
   test.each([
-    ['', 'line 1: a chain has the keys name, app, steps'],
-    ['steps: []', 'line 1: steps is a list, each entry beginning with "- "'],
-    ['name: x', 'line 1: a chain needs steps: what is done one after the other'],
-    ['name: x\nsteps: []', 'line 2: steps is a list, each entry beginning with "- "'],
-    ['name: x\nstages: []', 'line 2: a chain has no key "stages"; allowed are name, app and steps'],
-    [step('wait: 5s', 'drill: cascade'), 'line 3: a step is exactly one of drill, break, wait, until'],
-    [step('wait: 2h'), 'line 3: wait is a time such as 800ms, 25s or 2m, not "2h"'],
-    [step('wait: 61m'), 'line 3: a wait is an hour at most'],
-    [step('until: fine'), 'line 3: until is one of ok, patroni.writable, redis.writable, etcd.writable, not "fine"'],
-    [step('until: ok', 'hold: 5s'), 'line 4: an until has no key "hold"; allowed are until and within'],
-    [step('break: kill'), 'line 3: target is missing'],
-    [
-      step('break: burn', 'target: redis.master'),
-      expect.stringMatching(/^line 3: break is one of kill, stop, .*, not "burn"$/),
-    ],
-    [
-      step('break: kill', 'target: redis.boss'),
-      expect.stringMatching(/^line 4: target is a member's name or one of .*, not "redis.boss"$/),
-    ],
-    [step('break: kill', 'target: redis.master', 'percent: 5'), 'line 5: kill takes no "percent"'],
-    [
-      step('break: loss', 'target: redis.master', 'percent: 150'),
-      'line 5: percent is a number from 1 to 100, not "150"',
-    ],
-    [step('break: loss', 'target: redis.master', 'kbit: 8'), 'line 5: loss takes no "kbit"; it takes percent'],
-    [step('break: delay', 'target: redis.master'), 'line 3: delay is missing'],
-    [
-      step('break: partition', 'target: redis.master', 'from: [mars]'),
-      'line 5: from is one of etcd, patroni, redis, sentinel, haproxy, pgbouncer, not "mars"',
-    ],
-    [
-      step('break: kill', 'target: redis.master', 'hold: long'),
-      'line 5: hold is recovered, none or a time such as 30s, not "long"',
-    ],
-    [
-      step('break: kill', 'target: redis.master', 'beyond-tolerance: maybe'),
-      'line 5: beyond-tolerance is true or false, not "maybe"',
-    ],
-    [
-      step('break: kill', 'target: redis3'),
-      'line 3: say under expect which system is watched: the target alone does not tell',
-    ],
-    [
-      step('drill: cascade', 'expect: { mysql: {} }'),
-      'line 4: expect has no key "mysql"; allowed are patroni, haproxy, pgbouncer, redis, etcd, app',
-    ],
-    [
-      step('drill: cascade', 'expect: { redis: { lost: few } }'),
-      'line 4: lost is a number from 0 to 1000000, not "few"',
-    ],
-    [
-      step('break:', '  - { fault: kill, target: redis.master }', 'target: redis.master'),
-      expect.stringMatching(/^line 5: a break of several faults has no key "target"/),
-    ],
-  ])('%j', (text, sentence) => {
-    expect(refusal(text)).toEqual(sentence);
+    ['', 1, /keys name, app, steps/],
+    ['name: x', 1, /"steps" is missing/],
+    ['name: x\nsteps: []', 2, /"steps" must have at least one/],
+    ['name: x\nstages: []', 2, /"stages".*did you mean "steps"/],
+    ['name: x\nname: y', 2, /duplicate key "name"/],
+    [`steps:\n${'  - wait: 1s\n'.repeat(201)}`, 1, /at most 200/],
+    [`${step('drill: cascade')}app:\n  - url: http://a\n    stauts: 200`, 6, /"stauts".*did you mean "status"/],
+    [`${step('drill: cascade')}app:\n  url: http://a\n  status: fine`, 6, /status/],
+    [step('drlil: cascade'), 3, /"drlil".*did you mean "drill"/],
+    [step('cascade'), 3, /must be a mapping/],
+    [step('wait: 5s', 'drill: cascade'), 3, /exactly one of/],
+    [step('wait: 2h'), 3, /"wait" must be a duration/],
+    [step('wait: 61m'), 3, /at most 60m/],
+    [step('until: redis.writeable'), 3, /did you mean "redis.writable"/],
+    [step('until: ok', 'hold: 5s'), 4, /"hold" \(valid: until, within\)/],
+    [step('break: kill'), 3, /"target" is missing/],
+    [step('break: kil', 'target: redis.master'), 3, /"kil".*did you mean "kill"/],
+    [step('break: kill', 'tagret: redis.master'), 4, /"tagret".*did you mean "target"/],
+    [step('break: kill', 'target: redis.mastre'), 4, /"redis.mastre".*did you mean "redis.master"/],
+    [kill('percent: 5'), 5, /kill takes no "percent"/],
+    [kill('hold: long'), 5, /recovered, none or a duration/],
+    [kill('beyond-tolerance: maybe'), 5, /true or false/],
+    [kill('beyond_tolerance: true'), 5, /did you mean "beyond-tolerance"/],
+    [step('break: loss', 'target: redis.master', 'percent: 150'), 5, /from 1 to 100/],
+    [step('break: loss', 'target: redis.master', 'kbit: 8'), 5, /no "kbit"; it takes percent/],
+    [step('break: delay', 'target: redis.master'), 3, /"delay" is missing/],
+    [step('break: partition', 'target: redis.master', 'from: [mars]'), 5, /"mars" \(valid: etcd, patroni/],
+    [step('drill: cascade', 'expect: { mysql: {} }'), 4, /"mysql" \(valid: patroni, .*, app\)/],
+    [step('drill: cascade', 'expect:', '  redis:', '    outtage: 1s'), 6, /did you mean "outage"/],
+    [step('drill: cascade', 'expect: { redis: { lost: few } }'), 4, /"expect.redis.lost" must be a number/],
+    [step('break:', '  - { fault: kill, target: redis.master }', 'target: redis.master'), 5, /unknown key "target"/],
+    [step('break:', '  - { fault: kill, target: redis.master }', '  - { fault: rate, target: a }'), 5, /"kbit"/],
+  ])('case %#: line $1, $2', (text, line, problem) => {
+    expect(refusal(text)).toMatch(new RegExp(`^x, line ${line}: .*${problem.source}`));
+  });
+});
+
+describe('every step is checked against the stack before the first one runs', () => {
+  const stack = { seen: seenWith(), hasApps: false };
+  const late = (entry: string) => `steps:\n  - drill: redis-switchover\n  - ${entry}\n`;
+
+  test.each([
+    ['{ break: kill, target: patroni9 }', /no member "patroni9".*did you mean "patroni1"/],
+    ['{ break: kill, target: patroni9, expect: { patroni: {} } }', /no member "patroni9"/],
+    ['{ break: kill, target: redsi.master }', /did you mean "redis.master"/],
+    ['drill: slow-network:redis9', /"redis9"/],
+    ['{ drill: redis-switchover, expect: { patroni: { outage: 5s } } }', /patroni, but .* measures only redis/],
+    ['{ drill: patroni-switchover, expect: { haproxy: { outage: 5s } } }', /the stack has no haproxy/],
+    ['{ drill: redis-switchover, expect: { app: { outage: 5s } } }', /no application is named/],
+  ])('%s', (entry, problem) => {
+    expect(refusal(late(entry), stack)).toMatch(new RegExp(`^x, line 3: .*${problem.source}`));
+  });
+
+  test('an application may come from the file, or from elsewhere', () => {
+    const text = late('{ drill: redis-switchover, expect: { app: { outage: 3s, failed: 5% } } }');
+    const expected = { limits: { app: { outageMs: 3000, failedPercent: 5 } } };
+    expect(parseChain(`${text}app: http://shop/`, 'x', stack).steps[1]).toMatchObject(expected);
+    expect(parseChain(text, 'x', { ...stack, hasApps: true }).steps[1]).toMatchObject(expected);
+  });
+
+  test('a member named without "expect" is measured by its own system', () => {
+    const { steps } = parseChain(late('{ break: kill, target: redis3 }'), 'x', stack);
+    expect(steps[1]).toMatchObject({ drill: { expects: { redis: {} } } });
+  });
+
+  test('a valid file passes', () => {
+    expect(parseChain(file('rough-night'), 'x', stack)).toEqual(parseChain(file('rough-night'), 'x'));
   });
 });
 

@@ -53,5 +53,5 @@ test("a project's hosts are a list, or one; anything else is refused", () => {
   const hosts = (text: string) => parseProjectFile(text, 'f', { WHO: 'ann' }).hosts;
   expect(hosts('hosts: [ssh://$WHO@a, ssh://b]')).toEqual(['ssh://ann@a', 'ssh://b']);
   expect(hosts('hosts: ssh://a')).toEqual(['ssh://a']);
-  expect(() => hosts('hosts: { a: ssh://a }')).toThrow('hosts is a list of engines');
+  expect(() => hosts('hosts: { a: ssh://a }')).toThrow('"hosts" must be an engine address');
 });

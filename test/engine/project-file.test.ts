@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memberAt } from '../../source/base/members.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
@@ -15,7 +16,7 @@ const found = async (text: string) =>
 
 test('what is wrong is told without a part of a password', () => {
   const text = 'redis: { members: [a], password: "s3cr$et9" }';
-  expect(() => parse(text)).toThrow(/redis.password names a variable that is not set; a \$ of its own is written \$\$/);
+  expect(() => parse(text)).toThrow(/"redis.password" names a variable that is not set; write \$\$/);
   expect(() => parse(text)).not.toThrow(/et9/);
 });
 
@@ -35,14 +36,73 @@ test('what has no value is not said', async () => {
 });
 
 test.each([
-  ['services: [cache]', /services are names with a system each/],
-  ['services: { cache: { system: redis, port: six } }', /services.cache.port is no port/],
-  ['services: { cache: { system: redis, passwort: x } }', /services.cache.passwort is none of port, tls, user/],
-  ['services: { cache: { system: redis, tls: maybe } }', /services.cache.tls is true or false/],
-  ['services: { db: { system: patroni, postgres: 5433 } }', /services.db.postgres has settings of its own/],
-  ['services:\n\tcache: redis', /line 2 begins with a tab/],
-])('%s is refused in words', (text, why) => {
-  expect(() => parse(text)).toThrow(why);
+  ['# mine\nservice:\n  cache: redis', 2, /"service".*did you mean "services"/],
+  ['stack: a\nreddis: [a]', 2, /"reddis".*did you mean "redis"/],
+  ['redis:\n  member: [a]', 2, /"member".*did you mean "members"/],
+  ['services:\n  cache:\n    system: redis\n    passwort: x', 4, /"passwort".*did you mean "password"/],
+  ['patroni:\n  members: [a]\n  postgres:\n    usre: x', 4, /"usre".*did you mean "user"/],
+  ['app:\n  - http://a\n  - urll: http://b', 3, /"urll".*did you mean "url"/],
+  ['services:\n  a: redis\n  b: patorni', 3, /"patorni".*did you mean "patroni"/],
+  ['services:\n  a: &a { system: redis, prot: 1 }\n  b: { <<: *a }', 2, /"prot".*did you mean "port"/],
+  ['services: [cache]', 1, /"services" must be a mapping/],
+  ['services: { cache: { system: redis, port: six } }', 1, /"services.cache.port" must be a port/],
+  ['services: { cache: { system: redis, tls: maybe } }', 1, /"services.cache.tls" must be true or false/],
+  ['services: { db: { system: patroni, postgres: 5433 } }', 1, /"services.db.postgres" must be a mapping/],
+  ['redis:\n  - a:1\n  - b:99999', 3, /port/],
+  ['redis: []', 1, /must list members/],
+  ['services:\n\tcache: redis', 2, /not tabs/],
+  ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 2, /\{ is not closed/],
+  ['stack: a\nredis: [a, b\n\napp: http://a', 2, /\[ is not closed/],
+  ['stack: "a\nredis: [a]\napp: http://a', 1, /" is not closed/],
+  ['stack: a\n---\nstack: b', 2, /second YAML document/],
+  [`stack: ${'['.repeat(50_000)}`, 1, /nested too deeply/],
+  [`stack:\n${'- '.repeat(5_000)}a`, 2, /nested too deeply/],
+  [`redis: [${'a,'.repeat(100_000)}]`, 1, /too large/],
+  ['app: &a [*a]', 1, /aliases/],
+  [`app: [&0 [a], ${Array.from({ length: 20 }, (_, n) => `&${n + 1} [*${n}, *${n}, *${n}]`)}]`, 1, /aliases/],
+  [`app: [&a ${'x'.repeat(100_000)}${', *a'.repeat(1_000)}]`, 1, /aliases/],
+])('invalid file %#: line $1, $2', (text, line, problem) => {
+  expect(() => parse(text)).toThrow(new RegExp(`^/srv/.paws-top.yaml, line ${line}: .*${problem.source}`));
+});
+
+test.each([
+  'redis: { members: [a], password: x,hunter2 }',
+  'redis: { members: [a], password:hunter2 }',
+  'redis: { members: [a], password: *hunter2 }',
+  'redis: { members: [a], password: [hunter2] }',
+  'redis:\n  members: [a]\n  password: |hunter2',
+  'redis:\n  members: [a]\n  password: "\\xhunter2"',
+  'redis: ["redis://default:hunter2@a:6379"]',
+])('the error about %j does not show the password', (text) => {
+  expect(() => parse(text)).toThrow(/^(?!.*unter2).*line \d/);
+});
+
+test('values stay as typed, anchors and merges work, and the last of two equal keys is used', () => {
+  const { systems, apps } = parse(`redis: &r { members: [a], password: 0123, user: first, user: null }
+sentinel: { password: 1e3, <<: *r }
+app: { url: "http://$HOST/", status: 204, body: { n: 1, none: null } }`);
+  expect(systems.redis?.settings).toEqual({ password: '0123', user: 'null' });
+  expect(systems.sentinel?.settings).toEqual({ password: '1e3', user: 'null' });
+  expect(apps).toEqual([{ url: 'http://10.0.0.9/', status: 204, body: '{"n":1,"none":null}' }]);
+});
+
+test.each(['', '# nothing yet\n', '---\n'])('%j is an empty file', (text) => {
+  expect(parse(text)).toMatchObject({ systems: {}, services: {}, apps: [] });
+});
+
+test('any text is either accepted or refused with a line', () => {
+  const keys = 'redis services app notify hosts members postgres port url stack << __proto__ constructor'.split(' ');
+  const pieces = [...keys.map((key) => `${key}: `), ...'{|}|[|]|, |\n|\n  |- |&a |*a |"|$X|a|1|? |!!set |~'.split('|')];
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 12, size: 'max' }), (chosen) => {
+      try {
+        parse(chosen.join(''));
+      } catch (error) {
+        expect(error).toMatchObject({ kind: 'usage', message: expect.stringMatching(/, line \d+: (?!.*undefined)/) });
+      }
+    }),
+    { seed: 1, numRuns: 2_000 },
+  );
 });
 
 test('yes is true, as Python has it', () => {

@@ -132,10 +132,10 @@ test('an application is told by its own word, and a file may end in .yml', async
 });
 
 test.each([
-  ['services: { odd: mysql }', /"mysql" is none of etcd, patroni/],
-  ['redis: { password: x }', /redis needs members: a list of addresses/],
-  ['redis: { members: [a], password: $NO_SUCH_VARIABLE }', /redis.password names a variable that is not set/],
-  ['- a list', /no YAML with names at its first level/],
+  ['services: { odd: mysql }', /"mysql" \(valid: etcd, patroni/],
+  ['redis: { password: x }', /"redis.members" is missing/],
+  ['redis: { members: [a], password: $NO_SUCH_VARIABLE }', /"redis.password" names a variable that is not set/],
+  ['- a list', /line 1: the file must be a mapping/],
 ])('%s is refused in words', async (text, why) => {
   writeFileSync(join(folder, '.paws-top.yaml'), text);
   await expect(look(store({ 'com.docker.compose.project.working_dir': folder }))).rejects.toThrow(why);

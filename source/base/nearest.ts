@@ -1,0 +1,36 @@
+/** The candidate that `word` is most likely a misspelling of, or null if none is close. */
+export function nearest(word: string, candidates: readonly string[]): string | null {
+  const typed = word.slice(0, 100).toLowerCase();
+  const scored = candidates.flatMap((candidate) => {
+    const valid = candidate.toLowerCase();
+    const distance = editDistance(typed, valid);
+    const isClose = distance <= Math.max(typed.length, valid.length) / 2;
+    const isPart = Math.min(typed.length, valid.length) >= 3 && (valid.includes(typed) || typed.includes(valid));
+    return isClose || isPart ? [{ candidate, distance }] : [];
+  });
+  return scored.toSorted((a, b) => a.distance - b.distance)[0]?.candidate ?? null;
+}
+
+/** The end of an error about `word`: the nearest valid name, if one is close, and the valid names. */
+export function suggest(word: string, candidates: readonly string[]): string {
+  const best = nearest(word, candidates);
+  const listed = [...candidates.slice(0, maxListed), ...(candidates.length > maxListed ? ['…'] : [])].join(', ');
+  return `${candidates.length === 0 ? '' : ` (valid: ${listed})`}${best === null ? '' : `; did you mean "${best}"?`}`;
+}
+
+const maxListed = 24;
+
+/** Counts insertions, deletions, substitutions and swaps of neighbours (optimal string alignment). */
+function editDistance(a: string, b: string): number {
+  const rows = [Array.from({ length: b.length + 1 }, (_, column) => column)];
+  const at = (row: number, column: number): number => rows[row]?.[column] ?? Number.POSITIVE_INFINITY;
+  for (let i = 1; i <= a.length; i++) {
+    const row = [i];
+    rows.push(row);
+    for (let j = 1; j <= b.length; j++) {
+      const swap = a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1] ? at(i - 2, j - 2) + 1 : Number.POSITIVE_INFINITY;
+      row.push(Math.min(at(i - 1, j) + 1, at(i, j - 1) + 1, at(i - 1, j - 1) + Number(a[i - 1] !== b[j - 1]), swap));
+    }
+  }
+  return at(a.length, b.length);
+}

@@ -1,0 +1,12 @@
+import { readText } from '../../engine/text-file.ts';
+import { type Chain, type ChainStack, parseChain } from '../chain.ts';
+
+/** Completes a drill file for a stack. @throws StackError `usage` if a step does not fit the stack */
+export type DrillFile = (stack: ChainStack) => Chain;
+
+/** Reads and checks a drill file, which needs no stack yet. @throws StackError `usage` */
+export async function openDrillFile(path: string): Promise<DrillFile> {
+  const text = await readText(path);
+  parseChain(text, path);
+  return (stack) => parseChain(text, path, stack);
+}

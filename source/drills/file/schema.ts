@@ -1,0 +1,146 @@
+import * as z from 'zod';
+import { appsSchema } from '../../engine/files/app-schema.ts';
+import { isMapping } from '../../engine/files/document.ts';
+import { choice } from '../../engine/files/validate.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import type { Fault, LimitsBySystem, Measured } from '../../systems/kit/drills/types.ts';
+import { catalogue } from '../catalogue.ts';
+import { measuredSystems, passing } from '../measured.ts';
+import { requestNames } from '../requests.ts';
+import { selectors } from '../targets.ts';
+
+/** What a step can wait for: everything is ok, or a system accepts writes. */
+export type Condition = 'ok' | `${Measured}.writable`;
+
+const maxSteps = 200;
+const maxWaitMs = 3_600_000;
+
+const normalise = (value: unknown): unknown => (typeof value === 'string' ? value.trim().toLowerCase() : value);
+const keyword = <T extends string>(words: readonly T[]) => z.preprocess(normalise, z.enum(words));
+const text = z.string().trim().min(1, 'must not be empty');
+const list = <T extends z.ZodType>(item: T) => z.array(item).min(1, 'must have at least one entry');
+
+function between(min: number, max: number, error = `must be a number from ${min} to ${max}`) {
+  return z.number(error).min(min, error).max(max, error);
+}
+
+const durationPattern = /^(\d+(?:\.\d+)?)\s*(ms|s|m)$/;
+const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
+
+/** In milliseconds. */
+function durationOf(error = 'must be a duration with a unit, such as 800ms, 25s or 2m') {
+  return z.preprocess(normalise, z.string(error).regex(durationPattern, error)).transform((typed) => {
+    const [, amount, unit = ''] = durationPattern.exec(typed) ?? [];
+    return Math.round(Number(amount) * (unitMs[unit] ?? 0));
+  });
+}
+const duration = durationOf();
+
+const percentError = 'must be a percentage such as 5%';
+const percentText = z.string().regex(/^\d+(\.\d+)?\s*%$/, percentError);
+const percentNumber = between(0, 100, percentError);
+const percent = choice([percentText.transform((typed) => Number.parseFloat(typed)), percentNumber], (value) =>
+  typeof value === 'string' ? percentText : percentNumber,
+);
+
+const withoutUndefined = (record: object): object =>
+  Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined));
+
+const systemLimits = z
+  .strictObject({
+    outage: duration.optional().describe('Longest allowed gap between acknowledged writes.'),
+    writable: duration.optional().describe('Longest allowed time until writes are accepted again.'),
+    lost: between(0, 1_000_000).optional().describe('Maximum number of acknowledged writes that may be lost.'),
+  })
+  .transform(({ outage, writable, lost }) => withoutUndefined({ outageMs: outage, writableMs: writable, lost }));
+const appLimits = z
+  .strictObject({
+    outage: duration.optional().describe('Longest allowed downtime of each application.'),
+    failed: percent.optional().describe('Largest allowed share of failed requests.'),
+  })
+  .transform(({ outage, failed }) => withoutUndefined({ outageMs: outage, failedPercent: failed }));
+const expect = z
+  .strictObject({
+    ...Object.fromEntries(measuredSystems().map((system) => [system, systemLimits.optional()])),
+    app: appLimits.optional(),
+  })
+  .transform((limits) => limits as LimitsBySystem)
+  .optional()
+  .describe('Limits that the step must stay within.');
+
+const plainFaults = ['kill', 'stop', 'pause', 'restart', 'crash', 'isolate'];
+const faultKind = keyword([
+  ...new Set([...plainFaults, 'partition', 'delay', 'loss', 'rate', ...requestNames()] as Fault['kind'][]),
+]);
+const [everySystem, someSystems] = [keyword(['all']), list(keyword(systemNames))];
+const faultOptions = {
+  target: text.meta({ description: 'A role, or the name of a member.', examples: [...selectors()] }),
+  from: choice([everySystem, someSystems], (value) => (Array.isArray(value) ? someSystems : everySystem))
+    .optional()
+    .describe('For partition: "all", or a list of systems to cut the target off from.'),
+  delay: duration.optional().describe('For delay: latency to add.'),
+  jitter: duration.optional().describe('For delay: variation of the latency.'),
+  percent: between(1, 100).optional().describe('For loss: share of packets to drop.'),
+  kbit: between(8, 10_000_000).optional().describe('For rate: bandwidth limit in kbit/s.'),
+};
+const fault = z.strictObject({
+  fault: faultKind,
+  after: duration.optional().describe('Time from the start of the step to this fault.'),
+  ...faultOptions,
+});
+export type FaultEntry = z.output<typeof fault>;
+
+const holdWord = keyword(['recovered', 'none']);
+const holdTime = durationOf('must be recovered, none or a duration such as 30s');
+const breakOptions = {
+  hold: choice([holdWord, holdTime], (value) => (holdWord.safeParse(value).success ? holdWord : holdTime))
+    .optional()
+    .describe('How long the fault stays in place.'),
+  expect,
+  'beyond-tolerance': z.boolean().optional().describe('Allow breaking more members than the system can lose.'),
+};
+
+const conditions: readonly Condition[] = [
+  'ok',
+  ...measuredSystems().flatMap((system) => (passing(system) === null ? [`${system}.writable` as const] : [])),
+];
+const stepKinds = {
+  drill: z.strictObject({
+    drill: text.meta({ description: 'A drill from `paws-top drill --list`.', examples: catalogue.map(({ id }) => id) }),
+    expect,
+  }),
+  break: z.strictObject({ break: faultKind.describe('The fault to inject.'), ...faultOptions, ...breakOptions }),
+  wait: z.strictObject({
+    wait: duration.refine((ms) => ms <= maxWaitMs, '"wait" must be at most 60m').describe('Time to pause.'),
+  }),
+  until: z.strictObject({
+    until: keyword(conditions).describe('Condition to wait for.'),
+    within: duration.optional().describe('Timeout (default: 60s).'),
+  }),
+};
+const severalFaults = z.strictObject({ break: list(fault).describe('The faults to inject.'), ...breakOptions });
+
+/** Rejects a step of no kind or of several, and names a misspelt key if there is one. */
+const invalidStep = z
+  .strictObject(
+    Object.fromEntries(
+      Object.values(stepKinds).flatMap(({ shape }) => Object.keys(shape).map((key) => [key, z.unknown().optional()])),
+    ),
+  )
+  .refine(() => false, `a step must have exactly one of the keys ${Object.keys(stepKinds).join(', ')}`);
+
+const step = choice([stepKinds.drill, stepKinds.break, severalFaults, stepKinds.wait, stepKinds.until], (value) => {
+  if (!isMapping(value)) return invalidStep;
+  const [kind, other] = Object.entries(stepKinds).filter(([key]) => key in value);
+  if (kind === undefined || other !== undefined) return invalidStep;
+  return Array.isArray(value.break) ? severalFaults : kind[1];
+});
+export type StepEntry = z.output<typeof step>;
+
+export const drillFileSchema = z
+  .strictObject({
+    name: text.optional().describe('Name of the run (default: the name of this file).'),
+    app: appsSchema,
+    steps: list(step).max(maxSteps, `must have at most ${maxSteps} steps`).describe('Steps, run in order.'),
+  })
+  .meta({ title: 'paws-top drill file', description: 'The file given to `paws-top drill --file`.' });

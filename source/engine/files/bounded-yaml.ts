@@ -1,0 +1,40 @@
+import type { SchemaOptions } from 'yaml';
+import { Composer, type CST, type Document, type DocumentOptions, Lexer, type ParseOptions, Parser } from 'yaml';
+
+export const maxDepth = 64;
+
+/** Reports a problem at an offset of the text. */
+export type FailAt = (offset: number, problem: string) => never;
+
+/**
+ * Parses one YAML document, and gives up before its syntax tree can exhaust the memory or the call stack: the tree takes
+ * several hundred bytes per token, and the library recurses once per level.
+ */
+export function parseBounded(
+  text: string,
+  options: ParseOptions & DocumentOptions & SchemaOptions,
+  maxTokens: number,
+  fail: FailAt,
+): Document.Parsed {
+  const parser = new Parser();
+  const tokens: CST.Token[] = [];
+  let count = 0;
+  for (const lexeme of new Lexer().lex(text)) {
+    if (++count > maxTokens) fail(parser.offset, `the file is too large: the limit is ${maxTokens} YAML tokens`);
+    if (parser.stack.length > maxDepth) fail(parser.offset, `nested too deeply: the limit is ${maxDepth} levels`);
+    tokens.push(...parser.next(lexeme));
+  }
+  tokens.push(...parser.end());
+  // Each syntax error becomes an Error object. Without stack traces, a file full of them stays cheap.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    const [document, second] = new Composer(options).compose(tokens, true, text.length);
+    if (document === undefined) throw new Error('the composer returned no document although one was forced');
+    return second === undefined
+      ? document
+      : fail(second.range[0], 'a second YAML document starts here; only one is read');
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}

@@ -1,0 +1,172 @@
+import { type Alias, isAlias, isMap, isNode, isScalar, isSeq, type Node, visit, type YAMLError } from 'yaml';
+import { StackError } from '../../base/errors.ts';
+import { clip, plain } from '../../base/format.ts';
+import { type FailAt, maxDepth, parseBounded } from './bounded-yaml.ts';
+
+/** The keys and list indexes that lead to a value. */
+export type Path = readonly PropertyKey[];
+export type Mapping = Readonly<Record<string, unknown>>;
+
+/** A user's YAML file as plain values, with the line of each. */
+export type UserDocument = {
+  /** null for an empty file. */
+  readonly value: unknown;
+  /** One message for each key that a mapping has twice. The last value is the one in `value`. */
+  readonly duplicates: readonly string[];
+  /** The line of the value at `path`, or of its nearest existing parent. */
+  lineOf(path: Path): number;
+  /** Puts the file and the line before a problem. */
+  describe(path: Path, problem: string): string;
+  /** @throws StackError `usage` */
+  fail(path: Path, problem: string): never;
+};
+
+const maxTokens = 100_000;
+/** Limits on what aliases may expand to. */
+const maxValues = 100_000;
+const maxCharacters = 4 * 2 ** 20;
+
+export const isMapping = (value: unknown): value is Mapping =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Quotes a word from the file for a message. */
+export const quote = (word: unknown): string => `"${clip(plain(String(word).slice(0, 200)), 60)}"`;
+
+/**
+ * Parses a user's file. Errors never quote values, which may be secrets. `isVerbatim` selects the scalars that stay the
+ * text that was typed, such as the password 0123.
+ * @throws StackError `usage`
+ */
+export function parseUserDocument(
+  source: string,
+  file: string,
+  isVerbatim: (path: Path) => boolean = () => false,
+): UserDocument {
+  const text = normalise(source);
+  const lineAt = (offset: number): number => text.slice(0, offset).split('\n').length;
+  const describeAt = (offset: number, problem: string): string => `${file}, line ${lineAt(offset)}: ${problem}`;
+  const failAt: FailAt = (offset, problem) => {
+    throw new StackError('usage', describeAt(offset, problem));
+  };
+  // The library's check for duplicate keys takes quadratic time.
+  const document = parseBounded(text, { uniqueKeys: false }, maxTokens, failAt);
+  const [error] = document.errors;
+  if (error !== undefined) failAt(...explainSyntaxError(error, document.contents, text));
+
+  const anchors = new Map<string, Node>();
+  const targets = new Map<Alias, Node | undefined>();
+  visit(document, {
+    Node(_, node) {
+      if (isAlias(node)) targets.set(node, anchors.get(node.source));
+      else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+    },
+  });
+
+  const offsets = new WeakMap<object, ReadonlyMap<PropertyKey, number>>();
+  const duplicates = new Map<number, string>();
+  let [values, characters] = [0, 0];
+
+  /** `entry` is the offset of the outermost alias being expanded, if any. */
+  function convert(node: unknown, path: Path, depth: number, entry?: number): unknown {
+    const at = entry ?? offsetOf(node) ?? 0;
+    if (isScalar(node)) characters += node.source?.length ?? 0;
+    if (++values > maxValues || characters > maxCharacters || depth > maxDepth) {
+      failAt(at, 'the file is too large once its aliases are expanded');
+    }
+    if (isAlias(node)) {
+      const target = targets.get(node) ?? failAt(at, 'this alias has no anchor; quote a value that starts with "*"');
+      return convert(target, path, depth + 1, at);
+    }
+    if (isScalar(node)) return isVerbatim(path) ? node.source : node.value;
+    if (isSeq(node)) {
+      const items = node.items.map((item, index) => convert(item, [...path, index], depth + 1, entry));
+      offsets.set(items, new Map(node.items.map((item, index) => [index, offsetOf(item) ?? at])));
+      return items;
+    }
+    if (!isMap(node)) return null;
+    const [entries, places, own] = [new Map<string, unknown>(), new Map<PropertyKey, number>(), new Set<string>()];
+    for (const [index, pair] of node.items.entries()) {
+      const keyAt = offsetOf(pair.key) ?? at;
+      const keyNode = isAlias(pair.key) ? targets.get(pair.key) : pair.key;
+      const key = isScalar(keyNode) ? (keyNode.source ?? '') : failAt(keyAt, 'a key must be a single word');
+      characters += key.length;
+      // In { password: a,b } the "key" b is the rest of the password.
+      if (pair.value === null && node.flow && String(node.items[index - 1]?.key) === 'password') {
+        failAt(keyAt, 'a password that contains a comma must be quoted');
+      }
+      if (key === '<<' && isScalar(keyNode) && keyNode.type === 'PLAIN') {
+        for (const merged of [convert(pair.value, path, depth + 1, entry)].flat()) {
+          if (!isMapping(merged)) return failAt(keyAt, '"<<" must refer to a mapping');
+          for (const name of Object.keys(merged).filter((each) => !entries.has(each))) {
+            entries.set(name, merged[name]);
+            places.set(name, offsets.get(merged)?.get(name) ?? keyAt);
+          }
+        }
+        continue;
+      }
+      if (own.has(key) && duplicates.size < 10) duplicates.set(keyAt, `duplicate key ${quote(key)}`);
+      own.add(key);
+      entries.set(key, convert(pair.value, [...path, key], depth + 1, entry));
+      places.set(key, keyAt);
+    }
+    const mapping = Object.fromEntries(entries);
+    offsets.set(mapping, places);
+    return mapping;
+  }
+
+  const value = convert(document.contents, [], 0);
+  function locate(path: Path): number {
+    let [current, offset] = [value, offsetOf(document.contents) ?? 0];
+    for (const key of path) {
+      const found = typeof current === 'object' && current !== null ? offsets.get(current)?.get(key) : undefined;
+      if (found === undefined) break;
+      [current, offset] = [Reflect.get(current as object, key), found];
+    }
+    return offset;
+  }
+  return {
+    value: value === '' ? null : value,
+    duplicates: [...duplicates].map(([offset, problem]) => describeAt(offset, problem)),
+    lineOf: (path) => lineAt(locate(path)),
+    describe: (path, problem) => describeAt(locate(path), problem),
+    fail: (path, problem) => failAt(locate(path), problem),
+  };
+}
+
+const offsetOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined);
+
+/** Accepts the line ends of classic Mac OS, and the no-break spaces that text copied from a web page has before values. */
+const normalise = (text: string): string =>
+  text
+    .replace(/\r\n?/g, '\n')
+    .replace(/^[ \u00A0-]*(?:\w[\w.-]*:[ \u00A0]*)?/gm, (start) => start.replaceAll('\u00A0', ' '));
+
+/** The library's own messages may quote the file, so they are replaced, by error code. */
+const syntaxProblems: Partial<Record<YAMLError['code'], string>> = {
+  TAB_AS_INDENT: 'indent with spaces, not tabs',
+  BAD_INDENT: 'wrong indentation',
+  BAD_DQ_ESCAPE: 'unknown escape sequence; put a value with a backslash in single quotes',
+  BAD_SCALAR_START: 'a value that starts with this character must be quoted',
+  BLOCK_AS_IMPLICIT_KEY: 'check the indentation, and quote a value that contains ": "',
+  MULTILINE_IMPLICIT_KEY: 'expected "key: value"; check the indentation and the space after the colon',
+  MISSING_CHAR: 'a colon, comma, space or "- " is missing, or the indentation is wrong',
+};
+
+/** The library notices an unclosed bracket or quote only further down, but the line to fix is where it opens. */
+function explainSyntaxError(error: YAMLError, root: Node | null, text: string): [offset: number, problem: string] {
+  let [offset] = error.pos;
+  let problem = syntaxProblems[error.code] ?? 'unexpected text; a value with special characters must be quoted';
+  const closers: Readonly<Record<string, string>> = { '{': '}', '[': ']', '"': '"', "'": "'" };
+  visit(root, {
+    Value(_, node) {
+      const [start = 0, end = 0] = node.range ?? [];
+      const opener = text.charAt(start);
+      const isDelimited = isScalar(node) ? node.type?.startsWith('QUOTE') : node.flow;
+      const closer = isDelimited ? closers[opener] : undefined;
+      if (closer === undefined || start > error.pos[0] || (end > start + 1 && text[end - 1] === closer)) return;
+      [offset, problem] = [start, `this ${opener} is not closed`];
+    },
+  });
+  const column = offset - text.slice(0, offset).lastIndexOf('\n');
+  return [offset, `invalid YAML at column ${column}: ${problem}`];
+}

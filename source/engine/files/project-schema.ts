@@ -1,0 +1,114 @@
+import * as z from 'zod';
+import { hostOf } from '../../base/members.ts';
+import type { System } from '../../base/topology.ts';
+import type { ReceiverKind } from '../../commands/flag-table.ts';
+import { appsSchema } from './app-schema.ts';
+import { mappingOr, oneOrMany } from './validate.ts';
+
+// Outside `app`, scalars arrive as the text that was typed, with variables already expanded.
+
+/** libpq's modes: https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION */
+export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
+
+const portError = 'must be a port number from 1 to 65535';
+const port = z.preprocess(
+  (value) => (typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value),
+  z.int(portError).min(1, portError).max(65_535, portError),
+);
+
+/** Accepts the words of YAML 1.1 too, as Patroni's own files do. */
+const flag = z.preprocess(
+  (value) => (/^(true|yes|on|false|no|off)$/i.test(String(value)) ? /^(true|yes|on)$/i.test(String(value)) : value),
+  z.boolean(),
+);
+
+const ssl = {
+  sslmode: z.enum(sslModes).exactOptional().describe("Whether to use TLS and verify the server, as libpq's sslmode."),
+  sslrootcert: z.string().exactOptional().describe('CA certificate file, relative to this file, or "system".'),
+};
+const connection = {
+  port: port.exactOptional().describe('Port to connect to. For a service, the port inside its container.'),
+  tls: flag.exactOptional().describe('Connect with TLS.'),
+  user: z.string().exactOptional().describe('User name.'),
+  password: z.string().exactOptional().describe('Password. Use $NAME for an environment variable, $$ for a $.'),
+  database: z.string().exactOptional().describe('Database to connect to.'),
+  ...ssl,
+};
+const settings = {
+  ...connection,
+  postgres: z
+    .strictObject(connection)
+    .exactOptional()
+    .describe("Connection settings of a Patroni member's PostgreSQL."),
+};
+
+/** `10.0.0.1:5432`, `[::1]:5432`, `::1` or `https://host:2379/`. */
+const addressError = 'must be an address such as "10.0.0.1:5432"';
+const address = z
+  .string(addressError)
+  .min(1, addressError)
+  .refine((text) => !text.includes('@'), 'an address cannot contain credentials; use the keys user and password')
+  .transform((text) => {
+    const [, scheme = '', rest = ''] = /^(?:(\w+):\/\/)?([^/]*)/.exec(text.trim()) ?? [];
+    const host = hostOf(rest);
+    const port = host === rest.replace(/^\[|\]$/g, '') ? null : Number(rest.slice(rest.lastIndexOf(':') + 1));
+    return { host, port, tls: /^(https|rediss)$/.test(scheme) };
+  })
+  .refine(({ port }) => port === null || port <= 65_535, `the port of an address ${portError}`);
+
+const membersError = 'must list members: a list of addresses, or a mapping of names to addresses';
+const addressList = z.array(address, membersError).min(1, membersError);
+const namedAddresses = z
+  .record(z.string(), address)
+  .refine((members) => Object.keys(members).length > 0, `"members" ${membersError}`);
+const system = mappingOr(
+  z.strictObject({
+    members: mappingOr(namedAddresses, addressList).describe('Addresses, as a list or by member name.'),
+    ...settings,
+  }),
+  addressList.transform((members) => ({ members })),
+)
+  .optional()
+  .describe('Members of this system that have no container.');
+
+/** This layer cannot import the list of systems, so the compiler checks that none is missing. */
+export const systemSchemas = {
+  etcd: system,
+  patroni: system,
+  redis: system,
+  sentinel: system,
+  haproxy: system,
+  pgbouncer: system,
+} satisfies Record<System, unknown>;
+
+const role = z.enum([...Object.keys(systemSchemas), 'backend', 'none']);
+const service = mappingOr(
+  z.strictObject({ system: role.exactOptional().describe('What runs in the service.'), ...settings }),
+  role.transform((name) => ({ system: name })),
+);
+
+const request = z.strictObject({ url: z.string(), header: z.string().optional().describe('"Name: value"') });
+const receiver = mappingOr(request, z.string()).optional();
+const notifySchema = z
+  .strictObject({
+    webhook: receiver,
+    ntfy: receiver,
+    slack: receiver,
+    teams: receiver,
+    command: z.string().optional(),
+  } satisfies Record<ReceiverKind, unknown>)
+  .describe('Receivers of alerts. Only those named with --notify are used.');
+
+const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://b]';
+
+export const projectSchema = z
+  .strictObject({
+    stack: z.string().optional().describe('Name of the stack with --config (default: the name of this file).'),
+    hosts: oneOrMany(z.string(hostError).min(1, hostError)).optional().describe('Container engines, as for --host.'),
+    services: z.record(z.string(), service).optional().describe('Overrides auto-discovery, by service or container.'),
+    app: appsSchema,
+    notify: notifySchema.optional(),
+    ...ssl,
+    ...systemSchemas,
+  })
+  .meta({ title: 'paws-top project file', description: '.paws-top.yaml, or the file given with --config.' });

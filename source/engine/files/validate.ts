@@ -1,0 +1,101 @@
+import * as z from 'zod';
+import { suggest } from '../../base/nearest.ts';
+import { isMapping, type Path, quote, type UserDocument } from './document.ts';
+
+/**
+ * Checks a document, or `value` in its place, against a schema.
+ * @throws StackError `usage` with the file, the line and the first problem
+ */
+export function validate<T>(schema: z.ZodType<T>, document: UserDocument, value: unknown = document.value): T {
+  const result = schema.safeParse(value, parseOptions);
+  if (result.success) return result.data;
+  const [first] = problemsOf(result.error, document);
+  return document.fail(first?.path ?? [], first?.text ?? 'invalid content');
+}
+
+/** Like `validate`, for problems that are only warnings: returns their messages. */
+export function findProblems(schema: z.ZodType, document: UserDocument, value: unknown): readonly string[] {
+  const { error } = schema.safeParse(value, parseOptions);
+  return error === undefined ? [] : problemsOf(error, document).map(({ path, text }) => document.describe(path, text));
+}
+
+/**
+ * A union whose member is chosen by `pick`, so that errors are those of the form that the user meant. A plain union reports
+ * the errors of all its members. `pick` may return a schema outside `options` only to reject the value.
+ */
+export function choice<const Options extends readonly z.ZodType[]>(
+  options: Options,
+  pick: (value: unknown) => z.ZodType,
+) {
+  return z.preprocess((value, context) => {
+    const issues = pick(value).safeParse(value, parseOptions).error?.issues ?? [];
+    context.issues.push(...(issues as z.core.$ZodRawIssue[]));
+    return value;
+  }, z.union(options));
+}
+
+/** One value or a list of them. */
+export function oneOrMany<T>(schema: z.ZodType<T>): z.ZodType<T[]> {
+  const [one, many] = [schema.transform((value) => [value]), z.array(schema)];
+  return choice([one, many], (value) => (Array.isArray(value) ? many : one));
+}
+
+/** Picks `mapping` for a mapping and `other` for anything else. */
+export const mappingOr = <A extends z.ZodType, B extends z.ZodType>(mapping: A, other: B) =>
+  choice([mapping, other], (value) => (isMapping(value) ? mapping : other));
+
+const typeNames: Readonly<Record<string, string>> = {
+  object: 'a mapping of keys to values',
+  record: 'a mapping of keys to values',
+  array: 'a list',
+  string: 'a single text value',
+  number: 'a number',
+  boolean: 'true or false',
+};
+
+/** Messages follow the name of their key, except `custom` ones, which are whole sentences. Only keywords are quoted. */
+const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
+  reportInput: true,
+  error(issue) {
+    const keys = issue.inst instanceof z.ZodObject ? Object.keys(issue.inst.shape) : [];
+    switch (issue.code) {
+      case 'unrecognized_keys': {
+        // Without a space after the colon, the value becomes part of the key.
+        const [, key = '', rest] = /^(.[^:=\s]*)(.*)/s.exec(issue.keys[0] ?? '') ?? [];
+        return rest && keys.includes(key)
+          ? `expected a colon and a space after ${quote(key)}`
+          : `unknown key ${quote(key)}${suggest(key, keys)}`;
+      }
+      case 'invalid_value':
+        return typeof issue.input === 'object'
+          ? `must be one of ${issue.values.join(', ')}`
+          : `cannot be ${quote(issue.input)}${suggest(String(issue.input), issue.values.map(String))}`;
+      case 'invalid_type':
+        return `must be ${keys.length > 0 ? `a mapping with the keys ${keys.join(', ')}` : typeNames[issue.expected]}`;
+      default:
+        return 'has an invalid value';
+    }
+  },
+};
+
+/** Unknown keys come first, because a misspelt key also causes a missing one. */
+function problemsOf({ issues }: z.ZodError, document: UserDocument): readonly { path: Path; text: string }[] {
+  const isUnknownKey = ({ code }: z.core.$ZodIssue): number => Number(code === 'unrecognized_keys');
+  return issues
+    .toSorted((a, b) => isUnknownKey(b) - isUnknownKey(a))
+    .slice(0, 10)
+    .map((issue) => {
+      const { path, message } = issue;
+      if (issue.code === 'unrecognized_keys') return { path: [...path, issue.keys[0] ?? ''], text: message, rank: 0 };
+      if (issue.code === 'custom') return { path, text: message, rank: 1 };
+      return { path, text: `${nameOf(path)} ${issue.input === undefined ? 'is missing' : message}`, rank: 1 };
+    })
+    .toSorted((a, b) => a.rank - b.rank || document.lineOf(a.path) - document.lineOf(b.path));
+}
+
+/** Names a value by its keys since the last list, such as `redis.postgres.port`. */
+export function nameOf(path: Path): string {
+  if (typeof path.at(-1) === 'number') return `an entry of ${nameOf(path.slice(0, -1))}`;
+  const keys = path.slice(path.findLastIndex((part) => typeof part === 'number') + 1);
+  return keys.length === 0 ? 'the file' : quote(keys.join('.'));
+}
