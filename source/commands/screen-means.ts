@@ -34,6 +34,9 @@ export type ScreenMeans = {
 /** What the screen can do beside watching; what it takes is loaded and connected when it is first asked for. */
 export async function screenMeans(options: ScreenMeansOptions): Promise<ScreenMeans> {
   const { flags, env, monitor, version } = options;
+  (await import('../base/warnings.ts')).redirectWarnings((text) =>
+    monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'warning', text }),
+  );
   const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
   const drills = flags.readOnly ? null : await screenDrills(options);
   let logs: Logs | null = null;

@@ -119,7 +119,7 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'nobody else has the stack’s addresses',
     why: 'Packets to an address that two networks have go to one of them: members vanish, or another network does.',
-    mend: 'Take the stack down, set PAWS_SUBNET_PREFIX to other numbers in compose/.env, and `paws-top up`.',
+    mend: 'Take the stack down, set PAWS_SUBNET_PREFIX to other numbers in ./.env, and `paws-top up`.',
     elsewhere:
       'Take the stack down, give its network another subnet in the compose file (networks, ipam, config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',
@@ -130,7 +130,7 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'ports of services that do not run are free',
     why: 'A service cannot start while somebody else listens on a port that it publishes.',
-    mend: 'Stop the other, or choose another port in compose/.env.',
+    mend: 'Stop the other, or choose another port in ./.env.',
     elsewhere: 'Stop the other, or publish another port in the compose file.',
     source: 'docs.docker.com/engine/network/port-publishing',
     find: ofEngine(({ portsHeld }) =>

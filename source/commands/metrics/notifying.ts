@@ -31,7 +31,10 @@ async function projectFile({ flags, env }: Given): Promise<ProjectFile | null> {
     if (engine.listed !== undefined) return engine.listed;
     const all = await engine.list();
     const stack = flags.project ?? (await survey(engine, all, { project: null })).topology.stack;
-    return await saidOf(all.filter(({ container }) => container.project === stack));
+    return await saidOf(
+      all.filter(({ container }) => container.project === stack),
+      all,
+    );
   } finally {
     engine.close();
   }

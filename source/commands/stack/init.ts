@@ -1,14 +1,15 @@
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import type { Topology } from '../../base/topology.ts';
+import { composeDir } from '../../engine/compose/compose-dir.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
-import { folderOf, projectFileIn, projectFileName } from '../../systems/find/said.ts';
+import { folderOf, projectFileIn, projectFileName, usesCurrentFolder } from '../../systems/find/said.ts';
 import { survey } from '../../systems/find/survey.ts';
 import type { CommandMeans } from '../command-means.ts';
 
-/** `paws-top init`: writes what was found beside the compose file, for a person to put right. */
+/** `paws-top init`: writes what was found into a project file, for the user to correct. */
 export async function init({ flags, env, stdout }: CommandMeans): Promise<number> {
   const engine = await connectEngine({ host: flags.host ?? null, env });
   try {
@@ -29,21 +30,42 @@ export async function init({ flags, env, stdout }: CommandMeans): Promise<number
   }
 }
 
-/** Where it belongs, and what stands in it. */
+/** The file's text, and its path: beside the compose file, or in the current directory. @throws StackError `precondition` */
 export function fileFor({ containers }: Topology, all: readonly ContainerDetails[]): { path: string; text: string } {
   const own = new Set(containers.map(({ id }) => id));
-  const folder = folderOf(all.filter(({ container }) => own.has(container.id))) ?? process.cwd();
+  const details = all.filter(({ container }) => own.has(container.id));
+  const folder = folderOf(details.filter((each) => !usesCurrentFolder(each))) ?? process.cwd();
+  if (isInsidePackage(folder)) {
+    const reason = 'it is inside the installed package, which an update replaces';
+    throw new StackError('precondition', `cannot write to ${folder}: ${reason}; run init in a directory of your own`);
+  }
   const services = new Map(containers.map(({ service, name, role }) => [service ?? name, role]));
   // What nothing is known of may show later what it is.
   const lines = [...services].map(
     ([name, role]) => `  ${role === null ? '# ' : ''}${JSON.stringify(name)}: ${role ?? 'none'}\n`,
   );
-  return { path: projectFileIn(folder) ?? join(folder, projectFileName), text: textOf(lines.join('')) };
+  return {
+    path: projectFileIn(folder) ?? join(folder, projectFileName),
+    text: `${schemaLine(folder)}\n${textOf(lines.join(''))}`,
+  };
+}
+
+/** The root of a Git clone is the user's own directory; that of an npm installation is not. */
+function isInsidePackage(folder: string): boolean {
+  const root = dirname(composeDir());
+  return `${folder}${sep}`.startsWith(`${root.split(sep).includes('node_modules') ? root : composeDir()}${sep}`);
+}
+
+/** Editors that use yaml-language-server find the schema by this comment. A relative path also works in other checkouts. */
+function schemaLine(folder: string): string {
+  const schema = join(composeDir(), 'schemas', 'paws-top.schema.json');
+  const near = relative(folder, schema);
+  return `# yaml-language-server: $schema=${near.startsWith('..') ? schema : near}`;
 }
 
 const textOf = (
   services: string,
-): string => `# What paws-top found. What is right may go: it is found again. What stays counts before what is found.
+): string => `# Written by paws-top init. Settings in this file override auto-discovery; you can delete entries that are correct.
 # With a port, and a password from the environment: { system: redis, port: 6380, password: $CACHE_PASSWORD }
 services:
 ${services}

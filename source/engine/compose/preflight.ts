@@ -62,7 +62,7 @@ export async function portFindings({
       const holder = container === null ? listenerOn(hostPort) : `container ${container}`;
       const taken = `port ${hostPort} (${service}) is taken${holder === null ? '' : ` by ${holder}`}`;
       const free = await freePortAbove(hostPort, hostIp);
-      const where = project.own ? `in the environment or in ${project.folder}/.env` : 'in the environment';
+      const where = project.own ? 'in the environment or in ./.env' : 'in the environment';
       const remedy = variable === null ? `change its port in ${project.path}` : `set ${variable}=${free} ${where}`;
       if (container === null && holder?.startsWith('docker-proxy ')) {
         const message = `${taken} for a container that the engine does not list; restart the engine, or ${remedy}`;

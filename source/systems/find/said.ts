@@ -1,7 +1,11 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { plain } from '../../base/format.ts';
+import { suggest } from '../../base/nearest.ts';
 import { type Member, systemLabel } from '../../base/topology.ts';
+import { warnOnce } from '../../base/warnings.ts';
 import { chosen, projectFileNames } from '../../engine/address.ts';
+import { isShipped } from '../../engine/compose/shipped.ts';
 import type { ProjectFile, SaidService, Settings } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, Discovered } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
@@ -17,33 +21,73 @@ export const folderOf = (containers: readonly ContainerDetails[]): string | null
 export const projectFileIn = (folder: string): string | null =>
   projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
-/** What stands beside the compose file; read at each survey, so that a change counts at once. @throws StackError `usage` */
-export async function saidOf(containers: readonly ContainerDetails[]): Promise<ProjectFile | null> {
-  const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
+/** The shipped stack's folder is inside the installed package, and containers that Compose did not make have no folder. */
+export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
+  isShipped(labels) || labels[folderLabel] === undefined;
+
+/**
+ * The project file of the stack with these containers. It is read at each survey, so that a change applies at once.
+ * `all`: every container of the engine.
+ * @throws StackError `usage`
+ */
+export async function saidOf(
+  containers: readonly ContainerDetails[],
+  all: readonly ContainerDetails[] = containers,
+): Promise<ProjectFile | null> {
+  const hostsFile = process.env[chosen.hostsFile];
   // Compose files on other hosts can't be read from here.
-  const path = process.env[chosen.hostsFile] ?? [...folders].map(projectFileIn).find((one) => one !== null);
-  if (path === undefined) return null;
-  const [{ readText }, { parseProjectFile }, { checkSystems }] = await Promise.all([
+  const paths = hostsFile === undefined ? projectFilesOf(containers, all) : [hostsFile];
+  if (paths.length === 0) return null;
+  const [{ readText }, { mergeProjectFiles, parseProjectFile }] = await Promise.all([
     import('../../engine/text-file.ts'),
     import('../../engine/project-file.ts'),
-    import('./listed.ts'),
   ]);
-  const said = parseProjectFile(await readText(path), path, process.env);
-  const systems = Object.values(said.services).flatMap(({ system }) =>
-    system === null || ['none', 'backend'].includes(system) ? [] : system,
-  );
-  checkSystems([...systems, ...Object.keys(said.systems)], path);
-  return said;
+  const files = await Promise.all(paths.map(async (path) => parseProjectFile(await readText(path), path, process.env)));
+  return files.reduce(mergeProjectFiles);
 }
 
+/** The file beside the compose file, then the one in the current directory if it applies to this stack. */
+function projectFilesOf(containers: readonly ContainerDetails[], all: readonly ContainerDetails[]): readonly string[] {
+  const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
+  const beside = [...folders].flatMap((folder) => projectFileIn(folder) ?? []).slice(0, 1);
+  const current = containers.length === 0 ? null : projectFileIn(process.cwd());
+  if (current === null || beside.some((path) => realpathSync(path) === realpathSync(current))) return beside;
+  // The passwords, members and applications of one stack must not be used for another.
+  const owner = all.find((details) => details.labels[folderLabel] === dirname(current) && isMember(details));
+  if (owner === undefined && containers.some(usesCurrentFolder)) return [...beside, current];
+  const reason =
+    owner === undefined
+      ? `the watched stack reads its file from ${[...folders].join(', ')}`
+      : `it belongs to the project "${owner.container.project}"`;
+  warnOnce(plain(`${current} is ignored: ${reason}`));
+  return beside;
+}
+
+const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recognise(details));
+
 /** Of the same project alone: others have a `db`, too. */
-export const saidAs = (
-  { path, services }: ProjectFile,
-  { container, labels }: ContainerDetails,
-): SaidService | undefined =>
-  labels[folderLabel] === dirname(path) || path === process.env[chosen.hostsFile]
-    ? (services[container.service ?? ''] ?? services[container.name])
-    : undefined;
+export function saidAs({ path, services }: ProjectFile, details: ContainerDetails): SaidService | undefined {
+  const { container, labels } = details;
+  const applies =
+    labels[folderLabel] === dirname(path) ||
+    path === process.env[chosen.hostsFile] ||
+    (usesCurrentFolder(details) && dirname(path) === process.cwd());
+  return applies ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
+}
+
+/** Warns of entries under `services` that match no container and none of the services that the compose file `declares`. */
+export function warnOfUnknownServices(
+  { services, describeService }: ProjectFile,
+  containers: readonly ContainerDetails[],
+  declared: readonly string[],
+): void {
+  const names = [...new Set([...declared, ...containers.map(({ container }) => container.service ?? container.name)])];
+  for (const name of Object.keys(services)) {
+    if (names.includes(name) || containers.some(({ container }) => container.name === name)) continue;
+    const problem = plain(`there is no service "${name}"${suggest(name, names)}`);
+    warnOnce(describeService?.(name, problem) ?? problem);
+  }
+}
 
 /**
  * Containers as what they were said to be. Who is found to be that anyway is left as it is: more may be known of it than one word,

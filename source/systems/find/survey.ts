@@ -17,7 +17,7 @@ import { graphsOf } from './graphs.ts';
 import { lookAgainMs, lookInside, mayShow } from './inside.ts';
 import { withNamed } from './named.ts';
 import { recognise } from './recognise.ts';
-import { labelled, saidOf, withMembers } from './said.ts';
+import { labelled, saidOf, warnOfUnknownServices, withMembers } from './said.ts';
 
 /**
  * Discovery, with the roster that the compose files behind the containers tell, where they can be read from here. `hurried`:
@@ -33,7 +33,7 @@ export async function survey(
   const chosen = chooseStack(looked, wanted);
   const watched = chosen.containers.map((entry) => entry.details);
   // Where nothing is known, a file may say what there is.
-  const said = await saidOf(watched.length > 0 || wanted !== null ? watched : looked);
+  const said = await saidOf(watched.length > 0 || wanted !== null ? watched : looked, looked);
   const details = said === null ? looked : labelled(said, looked);
   // What it says does not make another stack the larger.
   const project = said === null || chosen.name === '' ? wanted : chosen.name;
@@ -42,11 +42,14 @@ export async function survey(
   // Each host has a compose file of its own.
   const written = engine.hosts === undefined ? await writtenFor(own) : null;
   const known = written?.known ?? (hurried ? undefined : await written?.asked);
+  const isAsked = written !== null && known === undefined;
+  if (said !== null && own.length > 0 && !isAsked) {
+    warnOfUnknownServices(said, own, known?.file.services.map(({ name }) => name) ?? []);
+  }
   const options = { project, said, roster: known ? rosterFrom(known, own, said) : null };
   const told = await discover(engine, details, options);
   const named = await withNamed(own, told.access);
   const found = named === null ? told : await discover(engine, named, options);
-  const isAsked = written !== null && known === undefined;
   const again = isAsked ? { againMs: askedWithinMs } : mayShow(own) ? { againMs: lookAgainMs } : {};
   const shipped = own.some(({ labels }) => isShipped(labels));
   const all = said === null ? found : await withMembers(found, said);

@@ -1,0 +1,60 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { StackError } from '../../base/errors.ts';
+import { nearest } from '../../base/nearest.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import { type EnvEntry, readEnvEntries } from '../env-file.ts';
+import { readText } from '../text-file.ts';
+import { composeDir } from './compose-dir.ts';
+import type { Variables } from './compose-variables.ts';
+
+const prefix = 'PAWS_';
+/** Receivers of alerts. They are not taken from a file that merely lies in the current directory: one is a shell command. */
+const environmentOnly = /^PAWS_(NOTIFY_COMMAND|[A-Z]+_(URL|HEADER))$/;
+
+/**
+ * The shipped stack's settings in the `.env` of `folder`. That file usually belongs to an application, so its other
+ * variables are never used, and nothing in it is an error. Mistakes in `PAWS_` variables are warnings.
+ */
+export async function readShippedSettings(folder: string, env: Variables): Promise<Record<string, string>> {
+  const path = join(folder, '.env');
+  const entries = await entriesOf(path, env);
+  if (entries.length === 0) return {};
+  const known = await settingNames();
+  const settings = entries.flatMap((entry) => {
+    const { name, line } = entry;
+    if ('value' in entry && known.includes(name)) return [[name, entry.value]];
+    warnOnce(
+      `${path}, line ${line}: ${name} is ignored: ${'problem' in entry ? entry.problem : whyUnknown(name, known)}`,
+    );
+    return [];
+  });
+  return Object.fromEntries(settings);
+}
+
+function whyUnknown(name: string, known: readonly string[]): string {
+  if (environmentOnly.test(name)) return 'it is read only from the environment';
+  const best = nearest(
+    name.slice(prefix.length),
+    known.map((each) => each.slice(prefix.length)),
+  );
+  return `there is no such setting${best === null ? '' : `; did you mean ${prefix}${best}?`}`;
+}
+
+async function entriesOf(path: string, env: Variables): Promise<readonly EnvEntry[]> {
+  try {
+    // `.env` is also a common name for a Python virtual environment, and password managers serve it as a pipe.
+    return statSync(path).isFile() ? await readEnvEntries(path, env, prefix) : [];
+  } catch (error) {
+    if (error instanceof StackError) warnOnce(`${error.message}; settings in it are ignored`);
+    else if (!(error instanceof Error && 'errno' in error)) throw error;
+    return [];
+  }
+}
+
+/** Every variable that the shipped files use. */
+async function settingNames(): Promise<readonly string[]> {
+  const files = ['compose.yaml', 'observe.yaml', 'swarm.yaml'];
+  const texts = await Promise.all(files.map((name) => readText(join(composeDir(), name))));
+  return [...new Set(texts.join('\n').match(/(?<=\$\{?)PAWS_\w+/g))];
+}
