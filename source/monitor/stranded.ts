@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import type { Told } from '../base/events.ts';
@@ -25,6 +26,8 @@ const fewContainers = 40;
 const againMs = 2_000;
 /** Who has not found it by then is told of until he has; nobody new is looked for. */
 const longestMs = 300_000;
+/** A pool may drop its connection after each error, so a stranded client is often seen without one. */
+const awayMs = 30_000;
 
 type EngineWatch = ReturnType<typeof watchEngine>;
 /** What is seen, and the engine behind it, as far as there are any. */
@@ -37,6 +40,12 @@ type Holding = ReturnType<typeof createHolding>;
 
 const isAbout = ({ system, from }: Moved, one: Stranded): boolean => one.system === system && one.member === from;
 
+/** Programs of this machine are named with their pid (clients/programs.ts), and are found only on Linux. */
+function hasExited(client: string): boolean {
+  const pid = / \(pid (\d+)\)$/.exec(client)?.[1];
+  return pid !== undefined && !existsSync(`/proc/${pid}`);
+}
+
 /** Looks for stranded clients after a change of leader, and at no other time. */
 export function createStranded(look: Look, tell: (told: Told) => void) {
   /** By cluster, with the ways of the last time that it took writes. */
@@ -46,6 +55,8 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
   let moved: readonly Move[] = [];
   let held: readonly Stranded[] = [];
   let seenSince: ReadonlyMap<string, number> = new Map();
+  /** When each stranded client was last seen at its former leader. */
+  const lastSeen = new Map<string, number>();
   let askedAt = -Infinity;
   let holding: Holding | null = null;
   let looked = Promise.resolve();
@@ -69,9 +80,13 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
     held = now;
     for (const one of now) {
       const was = heldAs(one, before);
+      if (was === undefined) lastSeen.set(strandedKey(one), performance.now());
       if (was === undefined || was.writes !== one.writes) say(strandedWords([one])[0] ?? '', one);
     }
-    for (const one of before) if (!heldAs(one)) say(`${one.client} no longer holds on to ${one.member}`, one);
+    for (const one of before.filter((was) => !heldAs(was))) {
+      lastSeen.delete(strandedKey(one));
+      say(`${one.client} no longer holds on to ${one.member}`, one);
+    }
   }
 
   function inTurn(work: (by: Holding, ground: Ground) => Promise<void>): void {
@@ -92,14 +107,27 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
   }
 
   async function sample(by: Holding, ground: Ground): Promise<void> {
-    const all = await by.stranded(moved, ground);
+    const { stranded: all, following } = await by.locate(moved, ground);
     const found = all.filter((one) => heldAs(one) || leading.has(`${one.system} ${one.leader}`));
     const now = performance.now();
     seenSince = new Map(found.map(strandedKey).map((key) => [key, seenSince.get(key) ?? now]));
     const isSure = (one: Stranded): boolean =>
       now - (seenSince.get(strandedKey(one)) ?? now) >= passingMs &&
       moved.some((move) => isAbout(move, one) && now - move.at >= graceMs);
-    hold(found.filter((one) => heldAs(one) || isSure(one)).map((one) => ({ ...heldAs(one), ...one })));
+    const present = found.filter((one) => heldAs(one) || isSure(one)).map((one) => ({ ...heldAs(one), ...one }));
+    for (const one of present) lastSeen.set(strandedKey(one), now);
+    // Without a connection it stays stranded, until it is seen at the leader, has exited or has stayed away.
+    const absent = held.flatMap((one) => {
+      const leader = moved.find((move) => isAbout(move, one))?.to;
+      if (leader === undefined || heldAs(one, present)) return [];
+      const follows = following.some(
+        (at) => at.client === one.client && at.system === one.system && at.leader === leader,
+      );
+      const isAway = now - (lastSeen.get(strandedKey(one)) ?? now) >= awayMs;
+      return follows || isAway || hasExited(one.client) ? [] : [{ ...one, leader }];
+    });
+    // In a stable order, or the reason that names them would change with every sample.
+    hold([...present, ...absent].sort((a, b) => strandedKey(a).localeCompare(strandedKey(b))));
     moved = moved.filter((move) => now - move.at < longestMs || held.some((one) => isAbout(move, one)));
     if (held.length === 0 || now - askedAt < againMs) return;
     // Beside the next looks: a member or its log may take seconds.

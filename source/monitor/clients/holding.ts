@@ -25,6 +25,12 @@ export type Ground = {
   readonly access: readonly Access[];
 };
 
+type Located = {
+  readonly stranded: readonly Stranded[];
+  /** The clients that have a connection to the new leader. */
+  readonly following: readonly Pick<Stranded, 'client' | 'system' | 'leader'>[];
+};
+
 const deadlineMs = 500;
 
 /** What a member or the engine does not answer is not known; a mistake of ours is thrown on. */
@@ -66,34 +72,43 @@ export function createHolding() {
     return { way, log, clients };
   }
 
-  return {
-    /**
-     * Who holds connections to a member that led before, and none to the one that leads now: its pool keeps dead ones, or it knows
-     * no other. Whoever has found the new leader may read from the old one.
-     */
-    async stranded(moved: readonly Moved[], ground: Ground): Promise<readonly Stranded[]> {
-      const own = ownAddresses();
-      const at = ({ system, ways }: Moved, peer: string): string | undefined => {
-        const among = (all: readonly Access[]) =>
-          wayAt(
-            all.filter(({ member }) => member.system === system),
-            peer,
-            own,
-          );
-        return (among(ground.access) ?? among(ways))?.member.name;
-      };
-      const clients = await clientsOf(ground, (peer) => moved.some((move) => at(move, peer) !== undefined));
-      return moved.flatMap((move) => {
-        // Containers of one service have one name, and each follows or does not.
-        const held = clients.flatMap(({ client, peers }) => {
-          const members = peers.map((peer) => at(move, peer));
-          return members.includes(move.to) ? [] : members.filter((name) => name === move.from).map(() => client);
-        });
-        return [...Map.groupBy(held.sort(), String)].map(([client, { length }]) => {
-          return { client, system: move.system, connections: length, member: move.from, leader: move.to };
-        });
+  /**
+   * Who holds connections to a member that led before, and none to the one that leads now: its pool keeps dead ones, or it knows
+   * no other. Whoever has found the new leader may read from the old one.
+   */
+  async function locate(moved: readonly Moved[], ground: Ground): Promise<Located> {
+    const own = ownAddresses();
+    const at = ({ system, ways }: Moved, peer: string): string | undefined => {
+      const among = (all: readonly Access[]) =>
+        wayAt(
+          all.filter(({ member }) => member.system === system),
+          peer,
+          own,
+        );
+      return (among(ground.access) ?? among(ways))?.member.name;
+    };
+    const clients = await clientsOf(ground, (peer) => moved.some((move) => at(move, peer) !== undefined));
+    const stranded = moved.flatMap((move) => {
+      // Containers of one service have one name, and each follows or does not.
+      const held = clients.flatMap(({ client, peers }) => {
+        const members = peers.map((peer) => at(move, peer));
+        return members.includes(move.to) ? [] : members.filter((name) => name === move.from).map(() => client);
       });
-    },
+      return [...Map.groupBy(held.sort(), String)].map(([client, { length }]) => {
+        return { client, system: move.system, connections: length, member: move.from, leader: move.to };
+      });
+    });
+    const following = moved.flatMap((move) =>
+      clients
+        .filter(({ peers }) => peers.some((peer) => at(move, peer) === move.to))
+        .map(({ client }) => ({ client, system: move.system, leader: move.to })),
+    );
+    return { stranded, following };
+  }
+
+  return {
+    locate,
+    stranded: async (moved: readonly Moved[], ground: Ground) => (await locate(moved, ground)).stranded,
 
     /** The same, with who of them tries to write there. */
     async withWrites(stranded: readonly Stranded[], ground: Ground): Promise<readonly Stranded[]> {

@@ -1,0 +1,76 @@
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { Engine } from '../../source/engine/types.ts';
+import { createStranded } from '../../source/monitor/stranded.ts';
+import { report } from '../../source/stack/assess.ts';
+import { details } from '../helpers/fake-engine.ts';
+import { healthySnapshot } from '../helpers/snapshots.ts';
+import { accessTo } from '../systems/fake-server.ts';
+
+const snapshot = healthySnapshot();
+const [former = '', leader = ''] = ['patroni2', 'patroni3'].map(
+  (name) =>
+    `${snapshot.patroni?.find((one) => one.name === name)?.aliases.find((alias) => /^[\d.]+$/.test(alias))}:5432`,
+);
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+});
+
+/** Watches the backend after patroni3 has taken over from patroni2. */
+function watchBackend() {
+  const backend = details('backend');
+  const id = snapshot.containers.find(({ role }) => role === 'backend')?.id ?? '';
+  const access = (snapshot.patroni ?? []).map((member) => ({
+    ...accessTo(1, 'patroni'),
+    member: { ...member, system: 'patroni' as const },
+  }));
+  let peers: readonly string[] = [];
+  const look = () => ({
+    engine: { local: true, peers: async () => peers } as unknown as Engine,
+    details: [{ ...backend, pid: 7, container: { ...backend.container, id } }],
+    view: { state: 'connected' },
+    snapshot,
+    discovered: { access, topology: { members: [] } },
+  });
+  const lines: string[] = [];
+  const stranded = createStranded(look as unknown as Parameters<typeof createStranded>[0], ({ text }) =>
+    lines.push(text),
+  );
+  onTestFinished(stranded.stop);
+  const before = report(snapshot);
+  stranded.follow(before, snapshot);
+  stranded.follow({ ...before, patroni: before.patroni && { ...before.patroni, leader: 'patroni3' } }, snapshot);
+  return {
+    lines,
+    isStranded: () => stranded.read().stranded !== undefined,
+    async connectedFor(seconds: number, ...to: readonly string[]): Promise<void> {
+      peers = to;
+      for (let second = 0; second < seconds; second += 1) {
+        await vi.advanceTimersByTimeAsync(1_000);
+        await stranded.looked();
+      }
+    },
+  };
+}
+
+test('a client that drops its connection after each error is reported once, until it is seen at the leader', async () => {
+  const backend = watchBackend();
+  for (let round = 0; round < 5; round += 1) {
+    await backend.connectedFor(4, former);
+    await backend.connectedFor(8);
+    expect(backend.isStranded()).toBe(true);
+  }
+  expect(backend.lines).toEqual([expect.stringContaining('still has')]);
+  await backend.connectedFor(3, leader);
+  expect([backend.isStranded(), backend.lines.length]).toEqual([false, 2]);
+});
+
+test('a client that stays away for 30 s is no longer stranded', async () => {
+  const backend = watchBackend();
+  await backend.connectedFor(4, former);
+  await backend.connectedFor(25);
+  expect(backend.isStranded()).toBe(true);
+  await backend.connectedFor(7);
+  expect(backend.isStranded()).toBe(false);
+});
