@@ -3,7 +3,7 @@ import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { App } from '../../base/app.ts';
 import { clip } from '../../base/format.ts';
-import { withoutPasswords } from '../../base/passwords.ts';
+import { redactShellCommand } from '../../base/redact/arguments.ts';
 
 /** Why it is not well, a few words; null: it is. */
 export type AskApp = (app: App, deadlineMs: number, onBody?: (body: string) => void) => Promise<string | null>;
@@ -18,7 +18,7 @@ const short = (text: string): string => clip(text.slice(0, 2_000), 200);
 /** As it may be printed: without what lets somebody in. */
 export function nameOf(app: App): string {
   if ('command' in app)
-    return short(withoutPasswords(app.command.replace(secretOption, '$1…').replace(secretHeader, '$1…')));
+    return short(redactShellCommand(app.command.replace(secretOption, '$1…').replace(secretHeader, '$1…')));
   const url = new URL(app.url);
   if (url.password !== '') url.password = '***';
   for (const name of new Set(url.searchParams.keys())) if (secret.test(name)) url.searchParams.set(name, '***');

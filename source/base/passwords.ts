@@ -1,1 +1,0 @@
-export { redactShellCommand as withoutPasswords } from './redact/arguments.ts';
