@@ -2,6 +2,7 @@ import type { Drill, Expectation, Facts, Measured, Seen } from '../systems/kit/d
 import { breakables } from './breakables.ts';
 import { hostCuts } from './host-cut.ts';
 import { behind, measuredSystems, membersOf } from './measured.ts';
+import { withLongerTarget } from './report/expectations.ts';
 
 /**
  * What the live stack changes of a drill: who there is to watch, what is promised, and what the kernel can do. Fitting what
@@ -16,9 +17,10 @@ export function fitted(drill: Drill, seen: Seen, facts: Facts): Drill {
     if (membersOf(seen.snapshot, system).length === 0) continue;
     const own = changed.expects[system];
     const others = expects[behind(system)];
-    if (own !== undefined) expects[system] = own;
+    if (own !== undefined) expects[system] = withLongerTarget(own, drill.limits?.[system]);
     // Its clients are promised what the system behind is held to; who leads there is that one's business.
-    else if (others !== undefined) expects[system] = { ...others, change: 'either' };
+    else if (others !== undefined)
+      expects[system] = withLongerTarget({ ...others, change: 'either' }, drill.limits?.[system]);
   }
   return { ...changed, expects };
 }

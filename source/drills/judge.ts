@@ -17,6 +17,8 @@ export type Measurement = Pick<
   readonly fitful: boolean;
   /** The ledger could hold no more before the end. */
   readonly full: boolean;
+  /** For how long no write had been acknowledged when the drill ended. */
+  readonly stalledMs?: number;
 };
 
 export type Evidence = {
@@ -42,6 +44,8 @@ export type Judgement = {
 
 /** Where writes are to go on, some may be so late, ms. */
 const lateMs = 1_000;
+/** Writes that have stopped for this long at the end are a second outage, of unknown length. ms */
+const stalledAtEndMs = 5_000;
 
 /**
  * What a drill proved. A failure that is certain outweighs what could not be measured; a time outside the prediction is no
@@ -90,7 +94,10 @@ function unclearOf(one: Measurement, { stopped, healingMs }: Evidence): string[]
   if (!wroteBefore(one)) return [`${system}: no write from before the fault is there to compare with`];
   const soon = expects.outage === 'until-healed' && (healingMs === null || healingMs <= one.stopsByMs);
   const nobody = expects.change !== 'either' && (one.leaderBefore === null || one.leaderAfter === null);
+  const { stalledMs = 0 } = one;
+  const isStalled = one.phases.writableMs !== null && stalledMs >= stalledAtEndMs && !one.full;
   return [
+    ...(isStalled ? [`${system}: writes stopped again ${seconds(stalledMs)} before the drill ended`] : []),
     ...(writes.lost === null
       ? [`${system}: nobody could read back what was written, so what was lost is not known`]
       : []),

@@ -40,3 +40,20 @@ function nameOf(drill: Drill, breaks: DrillPlan['breaks']): string {
   const names = [...new Set(breaks.flatMap(({ targets }) => targets.map((target) => target.name)))];
   return names.length === 1 && names[0] !== undefined ? names[0] : drill.id;
 }
+
+/** Why what was confirmed is no longer what would be done. */
+export function whatMoved(planned: DrillPlan, now: DrillPlan): readonly string[] {
+  if (now.missing.length > 0) return now.missing;
+  const targets = (plan: DrillPlan) => plan.breaks.flatMap((one) => one.targets);
+  const names = (plan: DrillPlan) =>
+    targets(plan)
+      .map(({ name }) => name)
+      .join(', ');
+  if (names(planned) !== names(now)) {
+    return [`roles have moved meanwhile: it would be ${names(now)} now, not ${names(planned)}`];
+  }
+  const ids = new Set(targets(planned).map(({ containerId }) => containerId));
+  return targets(now).every(({ containerId }) => ids.has(containerId))
+    ? []
+    : [`the container of ${names(now)} is another one by now: ask again`];
+}

@@ -7,6 +7,7 @@ function later(prediction: Prediction, lastMs: number): Prediction {
   if (lastMs === 0 || prediction.maxMs === 0) return prediction;
   const { minMs, maxMs, boundMs, why } = prediction;
   return {
+    ...prediction,
     minMs: minMs + lastMs,
     maxMs: maxMs + lastMs,
     boundMs: boundMs + lastMs,
@@ -26,9 +27,9 @@ export function predict(drill: Drill, breaks: DrillPlan['breaks'], seen: Seen, f
   return Object.fromEntries(
     watched.flatMap((system) => {
       const direct = breakables.get(behind(system))?.predict?.(question);
-      return direct === undefined
-        ? []
-        : [[system, later(passing(system)?.predict?.(question, direct) ?? direct, lastMs)]];
+      if (direct === undefined) return [];
+      const own = later(passing(system)?.predict?.(question, direct) ?? direct, lastMs);
+      return [[system, direct.untilHealed ? { ...own, untilHealed: true } : own]];
     }),
   );
 }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import type { Report } from '../stack/report.ts';
-import { noHoldMs } from '../systems/kit/drills/durations.ts';
+import { recoveryWaitMs } from '../systems/kit/drills/durations.ts';
 import type { Attempt, DrillPlan, Fault, Ledger, Measured, Seen, Watch } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { breakables } from './breakables.ts';
@@ -51,6 +51,7 @@ const lookMs = 100;
 const leadInMs = 2_000;
 const leadInDeadlineMs = 20_000;
 const steadyMs = 1_000;
+const hiccupDeadlineMs = 10_000;
 /** Everything must be back so long after the healing. */
 const backDeadlineMs = 120_000;
 
@@ -69,14 +70,25 @@ export async function writingSteadily(ledgers: readonly Ledger[], signal: AbortS
   throw new StackError('precondition', why.join('; '));
 }
 
-/** Leaves things broken for as long as the drill says; a person who stops the drill ends it. */
-export async function held(given: Given, longestMs: number): Promise<void> {
+/** Leaves the fault in place for a fixed time, or until every system accepts writes again or has missed its target. */
+export async function held(given: Given): Promise<void> {
   const { plan, ledgers, signal } = given;
   const { hold } = plan.drill;
-  const over = performance.now() + longestMs;
-  const goOn = () => ledgers.every((ledger) => writesAgain(ledger, given));
-  if (hold === 'none') await until(goOn, noHoldMs, signal);
-  else await until(() => hold === 'recovered' && goOn(), over - performance.now(), signal);
+  if (typeof hold === 'object') {
+    await until(() => false, hold.ms, signal);
+    return;
+  }
+  const start = performance.now();
+  const isDecided = (ledger: Ledger): boolean =>
+    writesAgain(ledger, given) || performance.now() - start >= recoveryWaitMs(plan, ledger.system);
+  await until(() => ledgers.every(isDecided), Number.POSITIVE_INFINITY, signal);
+}
+
+/** Waits briefly for a recent acknowledgement in every ledger, so that a drill does not end in the middle of a hiccup. */
+export async function writesFlow(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
+  const flows = (ledger: Ledger): boolean =>
+    performance.now() - (ledger.attempts().findLast(({ outcome }) => outcome === 'acked')?.endedAt ?? 0) < steadyMs;
+  await until(() => ledgers.every(flows), hiccupDeadlineMs, signal);
 }
 
 /** Since when each system has been redundant, monotonic ms; null: it is not. As the watch tells it, until `stop`. */

@@ -45,12 +45,19 @@ export type Repeated = {
   readonly summary: Summary;
 };
 
+/** What went wrong between drills: an `until` that timed out, or Ctrl+C before the last step. It counts like a run's verdict. */
+export type StepProblem = Pick<DrillReport, 'verdict' | 'why'>;
+
 /** The same drill run several times, as one value. */
-export const repeated = (drill: string, runs: readonly DrillReport[]): Repeated => ({
+export const repeated = (
+  drill: string,
+  runs: readonly DrillReport[],
+  problems: readonly StepProblem[] = [],
+): Repeated => ({
   schema: 1,
   drill,
   runs,
-  summary: summary(runs),
+  summary: { ...summary(runs), verdict: worst([...runs, ...problems]) },
 });
 
 /** Minimum, median and maximum of each figure of each system over the runs in which it was measured. */

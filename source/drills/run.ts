@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import type { App } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
 import { distance } from '../base/patience.ts';
-import { keepingIn, stateDir } from '../engine/state-dir.ts';
+import { keepingIn, stackDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
-import { deadlineMs, holdDownMs } from '../systems/kit/drills/durations.ts';
+import { deadlineMs } from '../systems/kit/drills/durations.ts';
 import type {
   DrillPlan,
   DrillProgress,
@@ -16,8 +16,7 @@ import type {
   Seen,
 } from '../systems/kit/drills/types.ts';
 import { withCures } from './app/cures.ts';
-import { withApps } from './app/judge.ts';
-import { appResult, appsBack, probeApp } from './app/probe.ts';
+import { appsBack, probeApp } from './app/probe.ts';
 import { withStranded } from './app/stranded.ts';
 import { lastFacts } from './facts.ts';
 import { breakThings } from './faults/breaking.ts';
@@ -27,9 +26,12 @@ import { tryLock } from './journal/lock.ts';
 import { type Safety, standBy } from './journal/safety.ts';
 import { openLedger, openLedgerThrough, runOf } from './ledgers.ts';
 import { behind, measuredSystems } from './measured.ts';
+import { whatMoved } from './plan.ts';
 import { stopsByMs } from './prediction.ts';
 import { createRecorder, type Recorder } from './recorder.ts';
-import { backAgain, followRedundancy, held, readBack, writingSteadily } from './recovery.ts';
+import { backAgain, followRedundancy, held, readBack, writesFlow, writingSteadily } from './recovery.ts';
+import { withLimits } from './report/expectations.ts';
+import { measureHostLoad } from './report/host-load.ts';
 import { brokenOff, type Found, notRun, reportOf } from './report/results.ts';
 import { openWatches } from './watches.ts';
 
@@ -74,6 +76,7 @@ export async function runDrill(options: RunOptions): Promise<DrillReport> {
   } catch (error) {
     report = notRun(options.plan, options.ground.project, recorder, [whyEnded(error, options.signal)]);
   }
+  const hostLoad = opened.load?.stop();
   for (const close of opened.close.reverse()) {
     try {
       await close();
@@ -81,8 +84,14 @@ export async function runDrill(options: RunOptions): Promise<DrillReport> {
       recorder.note('paws-top', toProblem(error).message); // the next one is to be closed all the same
     }
   }
-  recorder.end(report);
-  return report;
+  // Every output, live or stored, gets this one value: nothing may change the verdict afterwards.
+  const final: DrillReport = {
+    ...withLimits(report, options.plan.drill.limits),
+    ...(hostLoad === undefined ? {} : { hostLoad }),
+    timeline: recorder.timeline(),
+  };
+  recorder.end(final);
+  return final;
 }
 
 function whyEnded(error: unknown, signal: AbortSignal): string {
@@ -91,12 +100,16 @@ function whyEnded(error: unknown, signal: AbortSignal): string {
   return cause === null || message.includes(cause) ? message : `${message} (${cause})`;
 }
 
-type Opened = { ledgers: readonly Ledger[]; readonly close: (() => unknown)[] };
+type Opened = {
+  ledgers: readonly Ledger[];
+  load?: ReturnType<typeof measureHostLoad>;
+  readonly close: (() => unknown)[];
+};
 
 async function drill(options: RunOptions, recorder: Recorder, opened: Opened): Promise<DrillReport> {
   const { plan, replan, ground, perSecond, signal } = options;
   await options.lookAgain();
-  const folder = join(stateDir(ground.env, ground.project), 'drilling');
+  const folder = join(stackDir(ground.env, ground.project), 'drilling');
   const lock = await keepingIn(folder, () => tryLock(folder));
   if (!('release' in lock)) {
     return notRun(plan, ground.project, recorder, [
@@ -128,6 +141,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     for (const ledger of ledgers) ledger.start();
     const asked = (await options.apps()).map((app) => probeApp(app));
     opened.close.push(() => asked.map((probe) => probe.stop()));
+    opened.load = measureHostLoad();
     recorder.enter('writing', 'writes to flow for 2 s');
     await writingSteadily(ledgers, signal);
     const probes = asked.filter((probe) => !probe.isFound || probe.trouble() === null);
@@ -155,8 +169,8 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     recorder.enter('breaking', 'the fault to take effect');
     const broken = await breakThings({ ...options, plan: again, access, ledgers, safety, recorder, seen: before });
     recorder.enter('recovering', 'writes to go on');
-    const given = { ...options, watch, ledgers, recorder, before, injectedAt: broken.injectedAt };
-    await held(given, holdDownMs(plan));
+    const given = { ...options, plan: again, watch, ledgers, recorder, before, injectedAt: broken.injectedAt };
+    await held(given);
 
     recorder.enter('healing', 'everything to be put back');
     const healingAt = broken.mends ? performance.now() : null;
@@ -165,6 +179,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     // The engine may be back by now, or the dead-man have done it.
     const undone = first === 'failed' && (await healed(safety, recorder)) !== 'failed' ? 'undone' : first;
 
+    if (back) await writesFlow(ledgers, signal);
     if (probes.length > 0) {
       recorder.enter('healing', 'the application to answer');
       await appsBack(probes, signal);
@@ -190,6 +205,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
       stack: ground.project,
       recorder,
       found,
+      probes,
       before,
       after,
       perSecond,
@@ -200,14 +216,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
       stopped: signal.aborted,
       meddled: undone === 'meddled',
     });
-    const injectedAt = recorder.injectedAt() ?? writtenUntil;
-    const writable = report.systems.map(({ phases }) => phases.writableMs);
-    const writableAt = writable.includes(null) ? null : injectedAt + Math.max(0, ...writable.map(Number));
-    const told = withApps(
-      report,
-      probes.map((probe) => appResult(probe, { injectedAt, writableAt })),
-    );
-    return withStranded(told, after, { ...ground, ways: access, signal, note: recorder.note }).then(withCures);
+    return await withStranded(report, after, { ...ground, ways: access, signal, note: recorder.note }).then(withCures);
   } catch (error) {
     // Again, as far as it was not done: nothing may stay broken because it could not be measured.
     const undone = await healed(safety, recorder);
@@ -254,11 +263,12 @@ async function openLedgers(
 const cleaningMs = 900_000;
 
 function noteCleaning(ledgers: readonly Ledger[], run: string, safety: Safety, withinMs: number): Promise<string> {
-  const undo = ledgers.map(({ system }) => ({
+  const undo = ledgers.map(({ system, database }) => ({
     op: 'clean-ledger' as const,
     name: `ledger of ${system}`,
     system: behind(system), // who keeps them, whatever led there
     run: runOf(system, run),
+    ...(database === undefined ? {} : { database }),
   }));
   return safety.noteLedgers(undo, withinMs);
 }
@@ -274,23 +284,6 @@ async function clean(ledgers: readonly Ledger[], entry: string, safety: Safety, 
     await safety.forget(entry);
   } catch (error) {
     // It stays in the journal, for the next heal.
-    recorder.note('paws-top', `rows of the ledger remain: ${toProblem(error).message}`);
+    recorder.note('paws-top', `the test writes could not be removed: ${toProblem(error).message}`);
   }
-}
-
-/** Why what was confirmed is no longer what would be done. */
-function whatMoved(planned: DrillPlan, now: DrillPlan): readonly string[] {
-  if (now.missing.length > 0) return now.missing;
-  const targets = (plan: DrillPlan) => plan.breaks.flatMap((one) => one.targets);
-  const names = (plan: DrillPlan) =>
-    targets(plan)
-      .map(({ name }) => name)
-      .join(', ');
-  if (names(planned) !== names(now)) {
-    return [`roles have moved meanwhile: it would be ${names(now)} now, not ${names(planned)}`];
-  }
-  const ids = new Set(targets(planned).map(({ containerId }) => containerId));
-  return targets(now).every(({ containerId }) => ids.has(containerId))
-    ? []
-    : [`the container of ${names(now)} is another one by now: ask again`];
 }

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { type ChainStack, parseChain } from '../../source/drills/chain.ts';
-import { brokenLimits } from '../../source/drills/chain-limits.ts';
 import { planDrill } from '../../source/drills/plan.ts';
+import { brokenLimits } from '../../source/drills/report/expectations.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import { facts, seenWith } from './seen.ts';
 

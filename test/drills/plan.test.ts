@@ -3,7 +3,7 @@ import { catalogue } from '../../source/drills/catalogue.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import { targetsOf } from '../../source/drills/targets.ts';
 import { deadlineMs, holdDownMs, noHoldMs } from '../../source/systems/kit/drills/durations.ts';
-import type { JournalEntry, Selector } from '../../source/systems/kit/drills/types.ts';
+import type { Drill, JournalEntry, Selector } from '../../source/systems/kit/drills/types.ts';
 import * as h from '../helpers/snapshots.ts';
 import { drillCalled, facts, planOf, seenAs, seenWith, settingPatroni } from './seen.ts';
 
@@ -269,12 +269,29 @@ describe('what stands in the way', () => {
 });
 
 describe('how long it is held and guarded', () => {
-  test('a kill is held down for the lease and 5 s, and the dead-man comes 30 s later', () => {
-    const plan = planOf('patroni-leader-kill');
-    const lease = h.patroniSettings.ttlMs + 5000;
-    expect(holdDownMs(plan)).toBeGreaterThanOrEqual(lease);
-    expect(holdDownMs(plan)).toBeLessThanOrEqual(lease + 1000);
-    expect(deadlineMs(plan)).toBe((plan.predictions.patroni?.maxMs ?? 0) + 30_000);
+  const timesOf = (drill: Drill, seen = seenWith()) => {
+    const plan = planDrill(drill, seen, facts);
+    return [holdDownMs(plan), deadlineMs(plan)];
+  };
+  const kill = drillCalled('patroni-leader-kill');
+
+  test('a kill is held until the target, and the watchdog comes 30 s later', () => {
+    expect(timesOf(kill)).toEqual([60_000, 90_000]);
+    expect(timesOf(drillCalled('redis-master-kill'))).toEqual([30_000, 60_000]);
+  });
+
+  test('a drill file can lengthen the target, but not shorten it', () => {
+    expect(timesOf({ ...kill, limits: { patroni: { writableMs: 90_000 } } })).toEqual([90_000, 120_000]);
+    expect(timesOf({ ...kill, limits: { patroni: { outageMs: 80_000 } } })).toEqual([80_000, 110_000]);
+    expect(timesOf({ ...kill, limits: { patroni: { writableMs: 1 } } })).toEqual([60_000, 90_000]);
+    const switchover = { ...drillCalled('patroni-switchover'), limits: { patroni: { writableMs: 90_000 } } };
+    expect(timesOf(switchover)[1]).toBeGreaterThan(120_000);
+  });
+
+  test('the target is not awaited where only the healing brings writes back', () => {
+    expect(timesOf({ ...drillCalled('etcd-quorum-loss'), hold: 'recovered' })[0]).toBe(25_000);
+    const both = [kill.breaks[0], { fault: { kind: 'kill' }, target: 'etcd.majority' }] as Drill['breaks'];
+    expect(timesOf({ ...kill, breaks: both })[0]).toBe(25_000);
   });
 
   test('the dead-man comes after what was to be held was mended, and 30 s', () => {

@@ -50,10 +50,9 @@ test('what a drill takes of the tolerance is counted by member, and past it is s
 
 test('when it is mended', () => {
   const of = (hold: 'recovered' | 'none' | { ms: number }) => healing({ ...plan().drill, hold }, plan().predictions);
-  expect(of('recovered')).toMatch(/as soon as writes go on, at the latest after 24 s/);
+  expect(of('recovered')).toMatch(/as soon as writes go on, at the latest after 60 s/);
   expect(of({ ms: 30_000 })).toMatch(/after 30 s/);
   expect(of('none')).toMatch(/Nothing has to be mended/);
-  expect(healing({ ...plan().drill, hold: 'recovered' }, {})).toMatch(/as soon as writes go on, even/);
 });
 
 test('a fault in two words', () => {

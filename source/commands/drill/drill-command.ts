@@ -2,6 +2,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { holdYoungGeneration } from '../../base/young-generation.ts';
+import type { DrillFile } from '../../drills/file/open.ts';
 import { after } from '../after.ts';
 import type { CommandMeans } from '../command-means.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
@@ -30,6 +31,15 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     });
   }
   const signal = interrupted();
+  const { file: path } = flags;
+  let file: DrillFile | undefined;
+  try {
+    if (path !== undefined)
+      file = await untilAborted(signal, async () => (await import('../../drills/file/open.ts')).openDrillFile(path));
+  } catch (error) {
+    if (signal.aborted) return 130;
+    throw error;
+  }
   let stopWaiting = () => {};
   const leave = () => {
     stopWaiting = after(mostHealingMs, leaveToDeadMan);
@@ -48,6 +58,8 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     outcome = await runDrills({
       flags,
       words,
+      file,
+      projectApps: ground.namedApps,
       drilling: ground.drilling,
       watch,
       stdout,

@@ -1,5 +1,5 @@
 import { catalogue } from '../../drills/catalogue.ts';
-import { readHistory } from '../../drills/report/history.ts';
+import { readHistory, readReportsSince } from '../../drills/report/history.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { historyText } from './drill-runs-text.ts';
 
@@ -13,7 +13,9 @@ export async function tellHistory(
   },
 ): Promise<number> {
   const { env, project, drill, write } = options;
-  const ids = drill === null ? catalogue.map(({ id }) => id) : [drill];
+  // The steps of drill files have ids that the catalogue does not know.
+  const stored = drill === null ? (await readReportsSince(env, project, 0)).map((report) => report.drill) : [];
+  const ids = drill === null ? new Set([...catalogue.map(({ id }) => id), ...stored]) : [drill];
   let told = 0;
   for (const id of ids) {
     const history = await readHistory(env, project, id);

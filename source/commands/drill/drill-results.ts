@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { StackError } from '../../base/errors.ts';
-import { repeated, worst } from '../../drills/repeat.ts';
+import { repeated, type StepProblem } from '../../drills/repeat.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { Flags } from '../flags.ts';
 import { repeatText } from './drill-runs-text.ts';
-import { drillText } from './drill-text.ts';
+import { drillText, verdictLine } from './drill-text.ts';
 
 /** What came of everything that was asked for. */
 export type Outcome = {
@@ -16,6 +16,8 @@ export type Outcome = {
   /** Whether all of it could be run; for a dry run. */
   readonly runnable: boolean;
   readonly stopped: boolean;
+  /** It was stopped before its last step had ended. */
+  readonly unfinished?: boolean;
 };
 
 export const drillExit: Readonly<Record<DrillVerdict, number>> = {
@@ -32,36 +34,42 @@ export async function tellResults(
   flags: Flags,
   how: TextOptions & { readonly write: (text: string) => Promise<void> },
 ): Promise<number> {
-  const { name, runs, broken, runnable, stopped } = outcome;
+  const { name, runs, broken, runnable, stopped, unfinished } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExit['not-run'];
+  const problems: readonly StepProblem[] = [
+    ...broken.map((why) => ({ verdict: 'failed', why }) as const),
+    ...(unfinished && runs.length > 0
+      ? [{ verdict: 'inconclusive', why: 'stopped before the last step' } as const]
+      : []),
+  ];
   // First, since whoever reads what is printed may be slow, or gone.
-  const unwritten = await putReports(runs, flags).then(
+  const unwritten = await putReports(runs, problems, flags).then(
     () => null,
     (error: unknown) => error,
   );
   const [only] = runs;
-  const all = { ...repeated(name, runs), ...(broken.length === 0 ? {} : { broken }) };
-  if (flags.json)
-    await how.write(`${JSON.stringify(runs.length === 1 && broken.length === 0 ? only : all, null, 2)}\n`);
+  const all = { ...repeated(name, runs, problems), ...(broken.length === 0 ? {} : { broken }) };
+  const { verdict } = all.summary;
+  const isSingle = runs.length === 1 && broken.length === 0 && only?.verdict === verdict;
+  if (flags.json) await how.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
   else {
     for (const report of runs) await how.write(`${drillText(report, how)}\n\n`);
-    if (runs.length > 1)
-      await how.write(`${sameDrill(runs) ? repeatText(repeated(name, runs), how) : tallyText(runs)}\n`);
-    for (const text of broken) await how.write(`${text}\n`);
+    if (runs.length > 1) await how.write(`${sameDrill(runs) ? repeatText(all, how) : tallyText(runs)}\n`);
+    if (problems.length > 0) await how.write(`${verdictLine(verdict, [name], how)}\n`);
+    for (const { why } of problems) await how.write(`${why}\n`);
   }
   if (unwritten !== null) throw unwritten;
-  if (stopped) return interrupted;
-  return broken.length > 0 ? drillExit.failed : drillExit[worst(runs)];
+  return stopped ? interrupted : drillExit[verdict];
 }
 
-async function putReports(runs: readonly DrillReport[], flags: Flags): Promise<void> {
+async function putReports(runs: readonly DrillReport[], problems: readonly StepProblem[], flags: Flags): Promise<void> {
   if (flags.junit !== undefined) {
     const { junit } = await import('../../drills/report/report-junit.ts');
-    await put(flags.junit, junit(runs));
+    await put(flags.junit, junit(runs, problems));
   }
   if (flags.html !== undefined) {
     const { html } = await import('../../drills/report/report-html.ts');
-    await put(flags.html, html(runs));
+    await put(flags.html, html(runs, problems));
   }
 }
 

@@ -1,4 +1,5 @@
 import * as format from '../../base/format.ts';
+import { backAfter, isFailing } from '../../drills/app/judge.ts';
 import { figureNames, type Repeated, worst } from '../../drills/repeat.ts';
 import { compare } from '../../drills/report/compare.ts';
 import { median, seconds } from '../../drills/words.ts';
@@ -40,7 +41,7 @@ export function repeatText({ drill, runs, summary }: Repeated, options: TextOpti
     const spread = `out for ${seconds(Math.min(...outages))} to ${seconds(Math.max(...outages))}, median ${seconds(median(outages))}`;
     return named(
       'app',
-      `${app}: back in ${outages.length} of ${of.length}${outages.length > 0 ? `, ${spread}` : ''}`,
+      `${app}: back in ${of.filter((one) => !isFailing(one)).length} of ${of.length}${outages.length > 0 ? `, ${spread}` : ''}`,
       opts,
     );
   });
@@ -74,16 +75,16 @@ export function historyText(
     }),
     ...said,
   ];
-  const lines = reports.flatMap(({ startedAt, verdict, systems, apps = [], target, why }) => {
+  const lines = reports.flatMap(({ startedAt, verdict, systems, apps = [], target, why, hostLoad }) => {
     const when = cell(startedAt.slice(0, 19).replace('T', ' '));
     const ended = cell(verdict.replace('-', ' '), colours[verdict]);
-    const note = cell(verdict === 'passed' ? '' : why, 'yellow');
+    const note = cell(verdict !== 'passed' ? why : hostLoad?.overloaded ? 'host overloaded' : '', 'yellow');
     if (systems.length === 0) return [[when, ended, cell(target), ...figuresOf(null), note]];
     return [
       ...systems.map((result) => [when, ended, cell(result.system), ...figuresOf(result), note]),
-      ...apps.map(({ app, backMs, outageMs }) => {
-        const figures = [backMs === null ? 'never' : seconds(backMs), seconds(outageMs), format.none];
-        return [when, ended, cell('app'), ...figures.map((text) => right(text)), cell(app)];
+      ...apps.map((one) => {
+        const figures = [backAfter(one), seconds(one.outageMs), format.none];
+        return [when, ended, cell('app'), ...figures.map((text) => right(text)), cell(one.app)];
       }),
     ];
   });

@@ -1,5 +1,6 @@
 import * as format from '../../base/format.ts';
-import { cureWords } from '../../drills/app/judge.ts';
+import { backAfter, cureWords, isFailing } from '../../drills/app/judge.ts';
+import { overloadNotes } from '../../drills/report/host-load.ts';
 import { limit, seconds, span } from '../../drills/words.ts';
 import type { DrillReport, DrillVerdict, SystemResult } from '../../systems/kit/drills/types.ts';
 import {
@@ -58,6 +59,9 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
   return [
     verdictLine(verdict, [drill, stack, lasted], opts),
     ...indented(why, opts),
+    ...overloadNotes(report).flatMap((text) =>
+      named('note', text, opts).map((line) => paint(line, 'yellow', opts.color)),
+    ),
     ...named('does', does, opts),
     ...named('fault', `${fault} of ${target}, ${when}`, opts),
     ...(injectedAt === null && healed
@@ -73,14 +77,14 @@ function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): st
     ...['REQUESTS', 'FAILED', 'SLOWEST', 'OUTAGE', 'BACK AFTER', 'ITS OWN'].map((title) => right(title)),
     '',
   ];
-  const rows = apps.map(({ app, requests, failed, slowestMs, outageMs, backMs, ownMs }) => [
-    cell(format.clip(app, Math.max(20, opts.width - 60))),
-    right(format.count(requests)),
-    right(format.count(failed)),
-    right(seconds(slowestMs)),
-    right(seconds(outageMs)),
-    right(backMs === null ? 'never' : seconds(backMs), backMs === null ? 'red' : undefined),
-    right(seconds(ownMs)),
+  const rows = apps.map((one) => [
+    cell(format.clip(one.app, Math.max(20, opts.width - 60))),
+    right(format.count(one.requests)),
+    right(format.count(one.failed)),
+    right(seconds(one.slowestMs)),
+    right(seconds(one.outageMs)),
+    right(backAfter(one), isFailing(one) ? (one.excused === undefined ? 'red' : 'yellow') : undefined),
+    right(seconds(one.ownMs)),
     cell(''),
   ]);
   return table(titles, rows, opts);
@@ -109,11 +113,11 @@ function systemLines(result: SystemResult, first: boolean, opts: TextOptions): s
 }
 
 function timeLines(
-  { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted }: SystemResult,
+  { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures }: SystemResult,
   opts: TextOptions,
 ) {
   const goesOn = predicted.maxMs === 0;
-  const late = phases.writableMs !== null && phases.writableMs > targetMs;
+  const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
   const row = (name: string, ms: number | null, expected = '', target = '', note = '', colour?: Colour) => [
     cell(name),
     right(seconds(ms), colour),

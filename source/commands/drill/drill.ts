@@ -1,12 +1,12 @@
-import { basename, extname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type App, appsIn } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
+import { nameOf } from '../../drills/app/app.ts';
 import { catalogue } from '../../drills/catalogue.ts';
 import type { ChainStep, Condition } from '../../drills/chain.ts';
-import { brokenLimits, type LimitsBySystem } from '../../drills/chain-limits.ts';
 import { drillsFor, findDrill } from '../../drills/choose.ts';
 import type { Drilling } from '../../drills/drilling.ts';
+import type { DrillFile } from '../../drills/file/open.ts';
 import { drawDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
 import { isWatched } from '../../stack/verdict.ts';
@@ -20,6 +20,10 @@ import type { Outcome } from './drill-results.ts';
 export type DrillOptions = {
   readonly flags: Flags;
   readonly words: readonly string[];
+  /** `--file`, already read and checked. */
+  readonly file?: DrillFile | undefined;
+  /** The applications that the project's configuration names. */
+  readonly projectApps?: () => Promise<readonly App[]>;
   readonly drilling: Drilling;
   readonly watch: Watch;
   readonly stdout: { write(text: string): Promise<void> };
@@ -46,6 +50,7 @@ export async function runDrills(options: DrillOptions): Promise<Outcome> {
   const seen = await firstSight(watch, signal);
   const { name, steps, untilFailed, apps: filed = [] } = await programOf(options, seen);
   const apps = [...filed, ...appsOf(flags)];
+  const probed = (apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? [])).map(nameOf);
   const runs: DrillReport[] = [];
   const broken: string[] = [];
   let asked = false;
@@ -58,39 +63,35 @@ export async function runDrills(options: DrillOptions): Promise<Outcome> {
       continue;
     }
     if (step.kind === 'until') {
-      if (flags.dryRun || (await cameTrue(watch, step, signal))) continue;
+      if (flags.dryRun || (await cameTrue(watch, step, signal)) || signal.aborted) continue;
       broken.push(`${step.condition} did not come about within ${step.withinMs / 1000} s`);
       break;
     }
     const patienceMs: number = runs.length > 0 ? againReadyMs : runnable ? readyMs : 0;
-    const plan: DrillPlan | null = await ready(options, step.drill, patienceMs).catch((error: unknown) => {
+    const plan: DrillPlan | null = await ready(options, step, patienceMs).catch((error: unknown) => {
       if (runs.length === 0) throw error;
-      broken.push(toProblem(error).message); // what was measured before is told all the same
+      if (!signal.aborted) broken.push(toProblem(error).message); // what was measured before is told all the same
       return null;
     });
     if (plan === null) break;
     if (flags.dryRun) {
-      await stdout.write(flags.json ? `${JSON.stringify(plan, null, 2)}\n` : planText(plan));
+      const text = `${planText(plan)}applications to check: ${probed.join(', ') || 'none'}`;
+      await stdout.write(`${flags.json ? JSON.stringify({ ...plan, apps: probed }, null, 2) : text}\n`);
       runnable &&= plan.missing.length === 0;
       continue;
     }
     if (!asked) await confirmed(options, drilling.facts().remote, steps.length === 1 ? plan : { name, plan });
     asked = true;
     stderr.write(planText(plan));
-    const ran = await drilling.run(plan, { apps, perSecond: flags.rate, signal, onProgress: drillNews(stderr) });
-    const report = heldTo(step.limits, ran);
+    const report = await drilling.run(plan, { apps, perSecond: flags.rate, signal, onProgress: drillNews(stderr) });
     runs.push(report);
     // What is not whole again is not broken further.
     if (!report.healed || (untilFailed && (report.verdict !== 'passed' || broken.length > 0))) break;
   }
-  return { name, runs, broken, runnable, stopped: signal.aborted };
-}
-
-/** A chain may ask for more than its drill does. */
-function heldTo(limits: LimitsBySystem, report: DrillReport): DrillReport {
-  const broken = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
-  if (broken.length === 0) return report;
-  return { ...report, verdict: 'failed', why: [...broken.map((text) => `${text}.`), report.why].join(' ') };
+  // A drill that was stopped says so in its own report.
+  const isComplete =
+    steps.at(-1)?.kind === 'drill' && runs.length === steps.filter(({ kind }) => kind === 'drill').length;
+  return { name, runs, broken, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
 }
 
 function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
@@ -118,18 +119,17 @@ type Program = {
   readonly apps?: readonly App[];
 };
 
-async function programOf({ flags, words }: DrillOptions, seen: Seen): Promise<Program> {
+async function programOf({ flags, words, file, projectApps }: DrillOptions, seen: Seen): Promise<Program> {
   const [id] = words;
   const times = (drills: readonly (string | Drill)[]): readonly ChainStep[] =>
     Array.from({ length: flags.repeat }, () =>
       drills.map((drill): ChainStep => ({ kind: 'drill', drill, limits: {} })),
     ).flat();
-  if (flags.file !== undefined) {
+  if (file !== undefined) {
     if (id !== undefined)
       throw new StackError('usage', `a chain says itself what it runs: leave out "${id}" or --file`);
-    const { parseChain } = await import('../../drills/chain.ts');
-    const { readText } = await import('../../engine/text-file.ts');
-    const chain = parseChain(await readText(flags.file), basename(flags.file, extname(flags.file)));
+    const hasApps = appsOf(flags).length > 0 || ((await projectApps?.()) ?? []).length > 0;
+    const chain = file({ seen, hasApps });
     return {
       name: chain.name,
       steps: Array.from({ length: flags.repeat }, () => chain.steps).flat(),
@@ -157,11 +157,12 @@ async function firstSight(watch: Watch, signal: AbortSignal): Promise<Seen> {
 /** The drill's plan as soon as nothing stands in its way, else as it is when patience ends. */
 async function ready(
   { drilling, watch, stderr, signal }: DrillOptions,
-  drill: string | Drill,
+  { drill, limits }: Extract<ChainStep, { kind: 'drill' }>,
   patienceMs: number,
 ): Promise<DrillPlan> {
   const seen = watch.latest() ?? (await firstSight(watch, signal));
-  const wanted = typeof drill === 'string' ? findDrill(drill, seen) : drill;
+  const found = typeof drill === 'string' ? findDrill(drill, seen) : drill;
+  const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
   const fulfilled = (now: Seen) => drilling.plan(wanted, now).missing.length === 0;
   const deadline = performance.now() + patienceMs;
@@ -175,8 +176,8 @@ async function ready(
       });
     const left = deadline - performance.now();
     const waitMs = Math.max(0, Math.min(left, lookAgainMs));
-    const found = await watch.until((now) => known && fulfilled(now), waitMs, signal).catch(() => null);
-    if (found !== null || left <= 0 || signal.aborted) return drilling.plan(wanted, found ?? watch.latest() ?? seen);
+    const fit = await watch.until((now) => known && fulfilled(now), waitMs, signal).catch(() => null);
+    if (fit !== null || left <= 0 || signal.aborted) return drilling.plan(wanted, fit ?? watch.latest() ?? seen);
   }
 }
 /** The journal, and who else drills, is not told by the watch. */

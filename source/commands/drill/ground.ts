@@ -3,7 +3,6 @@ import { findApps } from '../../drills/app/found.ts';
 import { type Drilling, openDrilling } from '../../drills/drilling.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { ensureNettools } from '../../engine/nettools.ts';
-import type { Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { saidOf } from '../../systems/find/said.ts';
 import { survey } from '../../systems/find/survey.ts';
@@ -30,12 +29,18 @@ export async function openGround(options: GroundOptions): Promise<{
   readonly drilling: Drilling;
   /** Applications that the project names, else those that are found. */
   readonly apps: () => Promise<readonly App[]>;
+  /** Only those that the project names. */
+  readonly namedApps: () => Promise<readonly App[]>;
   readonly close: () => void;
 }> {
   const { host, env, project, cluster, seen, openWatch, program } = options;
   const engine = await connectEngine({ host, env });
-  const named = async (): Promise<readonly App[]> =>
-    engine.listed?.apps ?? (await saidOf(await containersOf(engine, project)))?.apps ?? [];
+  const named = async (): Promise<readonly App[]> => {
+    if (engine.listed !== undefined) return engine.listed.apps;
+    const all = await engine.list();
+    const own = all.filter(({ container }) => container.project === project);
+    return (await saidOf(own, all))?.apps ?? [];
+  };
   const drilling = openDrilling({
     ground: {
       engine,
@@ -51,6 +56,7 @@ export async function openGround(options: GroundOptions): Promise<{
   });
   return {
     drilling,
+    namedApps: named,
     async apps() {
       const own = await named();
       const now = seen();
@@ -59,9 +65,6 @@ export async function openGround(options: GroundOptions): Promise<{
     close: () => engine.close(),
   };
 }
-
-const containersOf = async (engine: Engine, project: string) =>
-  (await engine.list()).filter(({ container }) => container.project === project);
 
 /** A monitor as drills see the stack: started at once, stopped with the drill. */
 export function watchOf(monitor: Monitor): Watch {

@@ -1,23 +1,57 @@
+import { none } from '../../base/format.ts';
 import type { AppResult, DrillReport } from '../../systems/kit/drills/types.ts';
 import { seconds } from '../words.ts';
 
-/** The report with what became of the applications: one that has not come back has failed the drill. */
+/** Whether it was failing when the drill ended. Older reports lack `failingSinceMs`. */
+export const isFailing = ({ backMs, failingSinceMs }: AppResult): boolean =>
+  backMs === null || failingSinceMs !== undefined;
+
+const isAtFault = (app: AppResult): boolean => isFailing(app) && app.excused === undefined;
+
+/** Why an application fails the drill, in sentences; empty: it does not. */
+export const appFailures = (app: AppResult): readonly string[] => [
+  ...(isAtFault(app) ? [appWords(app)] : []),
+  ...(app.brokenLimits ?? []).map((text) => `${text}.`),
+];
+
+/**
+ * Adds the applications to a report. One that is failing at the end fails the drill, unless it is excused: then nothing is
+ * known of it, and the drill cannot pass either.
+ */
 export function withApps(report: DrillReport, apps: readonly AppResult[]): DrillReport {
   if (apps.length === 0) return report;
-  const lost = apps.filter(({ backMs }) => backMs === null);
-  const told = { ...report, apps, why: [report.why, ...apps.map(appWords)].join(' ') };
-  if (lost.length === 0 || report.verdict === 'not-run') return told;
-  return { ...told, verdict: 'failed', why: [...lost.map(appWords), report.why].join(' ') };
+  const failing = apps.filter(isFailing);
+  if (failing.length === 0 || report.verdict === 'not-run')
+    return { ...report, apps, why: [report.why, ...apps.map(appWords)].join(' ') };
+  const verdict = report.verdict === 'failed' || failing.some(isAtFault) ? 'failed' : 'inconclusive';
+  const reasons = [...failing.filter(isAtFault).map(appWords), report.why];
+  const excused = failing.filter((app) => !isAtFault(app)).map(appWords);
+  return { ...report, apps, verdict, why: [...reasons, ...excused].join(' ') };
 }
 
+const excuses = {
+  database: 'Its database was failing too, so this does not count against the application.',
+  stopped: 'The drill was stopped, so this does not count against the application.',
+} as const;
+
 /** A sentence: `http://… answered again after 34.2 s, 12.3 s after its databases took writes.` */
-export function appWords({ app, outageMs, backMs, ownMs, why }: AppResult): string {
-  if (backMs === null) return `${app} has not come back${why === null ? '' : ` (${why})`}.`;
+export function appWords(result: AppResult): string {
+  const { app, outageMs, backMs, ownMs, why, failingSinceMs, excused } = result;
+  if (isFailing(result)) {
+    const since = `since ${seconds(failingSinceMs ?? null)} after the fault`;
+    const notBack = excused === undefined ? 'has not come back' : `fails ${since}`;
+    const state = backMs === null ? notBack : `came back after ${seconds(backMs)}, but fails again ${since}`;
+    return `${app} ${state}${why === null ? '' : ` (${why})`}.${excused === undefined ? '' : ` ${excuses[excused]}`}`;
+  }
   if (backMs === 0) return `${app} went on answering (longest gap ${seconds(outageMs)}).`;
   const own =
     ownMs === null ? '' : ownMs < 100 ? ', with its databases' : `, ${seconds(ownMs)} after its databases took writes`;
   return `${app} answered again after ${seconds(backMs)}${own}.`;
 }
+
+/** The cell "back after" of a table. */
+export const backAfter = ({ backMs, excused }: AppResult): string =>
+  backMs !== null ? seconds(backMs) : excused === undefined ? 'never' : none;
 
 /** Each cure with its source. */
 export const cureWords = ({ cures = [] }: DrillReport): readonly string[] =>

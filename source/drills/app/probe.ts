@@ -58,35 +58,66 @@ export async function appsBack(probes: readonly AppProbe[], signal: AbortSignal)
 const latest = (answers: readonly Answer[]): Answer | undefined =>
   answers.reduce<Answer | undefined>((last, one) => (last === undefined || one.at >= last.at ? one : last), undefined);
 
-/**
- * What became of it: its longest time without a good answer, and since when it answers for good. `writableAt`: when its databases
- * took writes again; null: that is not known.
- */
-export function appResult(
-  { name, answers }: Pick<AppProbe, 'name' | 'answers'>,
-  { injectedAt, writableAt }: { readonly injectedAt: number; readonly writableAt: number | null },
-): AppResult {
+/** Monotonic ms. */
+export type Interval = { readonly start: number; readonly end: number };
+
+/** An application that fails with its database is given this long, in all, while that accepts writes. */
+const recoveryGraceMs = 10_000;
+
+type DrillTimes = {
+  readonly injectedAt: number;
+  /** When its databases accepted writes again; null: that is not known. */
+  readonly writableAt: number | null;
+  /** When any of its databases acknowledged no writes. */
+  readonly databaseOutages?: readonly Interval[];
+  readonly isStopped?: boolean;
+};
+
+/** Measures an application: its longest time without a good answer, when it came back, and whether it is failing at the end. */
+export function appResult({ name, answers }: Pick<AppProbe, 'name' | 'answers'>, times: DrillTimes): AppResult {
+  const { injectedAt, writableAt, databaseOutages = [], isStopped = false } = times;
   const all = answers().toSorted((a, b) => a.endedAt - b.endedAt);
   const good = all.filter(({ why }) => why === null);
-  const gaps = good.flatMap(({ endedAt }, index) => {
-    const from = good[index - 1]?.endedAt;
-    return from === undefined || endedAt < injectedAt ? [] : [{ ms: endedAt - from, endedAt }];
+  const gaps = good.flatMap(({ endedAt: end }, index): Interval[] => {
+    const start = good[index - 1]?.endedAt;
+    return start === undefined || end < injectedAt ? [] : [{ start, end }];
   });
-  const end = all.at(-1)?.endedAt ?? injectedAt;
-  const isBack = good.length > 0 && end - (good.at(-1)?.endedAt ?? 0) < lateMs;
+  const tail = { start: good.at(-1)?.endedAt ?? injectedAt, end: all.at(-1)?.endedAt ?? injectedAt };
+  const isFailing = good.length === 0 || lengthOf(tail) >= lateMs;
   const took = good.map((one) => one.endedAt - one.at);
   // Between two answers of a slow command there is always the time that it takes.
   const usualMs = median(took) ?? 0;
-  const backAt = gaps.findLast(({ ms }) => ms > lateMs + usualMs)?.endedAt ?? null;
-  const round = (ms: number): number => Math.round(ms);
+  const last = gaps.findLast((gap) => lengthOf(gap) > lateMs + usualMs);
+  const hasFigures = !isFailing || last !== undefined;
+  const during = (gap: Interval) => databaseOutages.filter(({ start, end }) => start < gap.end && end > gap.start);
+  const ownMs = (gap: Interval, since: number): number =>
+    Math.max(0, gap.end - Math.max(since, ...during(gap).map(({ end }) => end)));
+  const withDatabase = during(tail).length > 0 && uncoveredMs(tail, during(tail)) < recoveryGraceMs;
+  const excused = isStopped ? 'stopped' : withDatabase ? 'database' : null;
   return {
     app: name,
     requests: all.length,
     failed: all.length - good.length,
-    slowestMs: took.length === 0 ? null : round(took.reduce((most, ms) => Math.max(most, ms), 0)),
-    outageMs: isBack && gaps.length > 0 ? round(gaps.reduce((most, { ms }) => Math.max(most, ms), 0)) : null,
-    backMs: isBack ? (backAt === null ? 0 : round(backAt - injectedAt)) : null,
-    ownMs: isBack && backAt !== null && writableAt !== null ? Math.max(0, round(backAt - writableAt)) : null,
+    slowestMs: took.length === 0 ? null : Math.round(longest(took)),
+    outageMs: hasFigures && gaps.length > 0 ? Math.round(longest(gaps.map(lengthOf))) : null,
+    backMs: hasFigures ? Math.round((last?.end ?? injectedAt) - injectedAt) : null,
+    ownMs: last === undefined || writableAt === null ? null : Math.round(ownMs(last, writableAt)),
     why: all.findLast(({ why }) => why !== null)?.why ?? null,
+    ...(isFailing ? { failingSinceMs: Math.max(0, Math.round(tail.start - injectedAt)) } : {}),
+    ...(isFailing && excused !== null ? { excused } : {}),
   };
+}
+
+const lengthOf = ({ start, end }: Interval): number => end - start;
+const longest = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
+
+/** How much of an interval lies outside all the others, which overlap it. */
+function uncoveredMs(whole: Interval, others: readonly Interval[]): number {
+  let reached = whole.start;
+  let sum = 0;
+  for (const { start, end } of others.toSorted((a, b) => a.start - b.start)) {
+    sum += Math.max(0, start - reached);
+    reached = Math.max(reached, end);
+  }
+  return sum + Math.max(0, whole.end - reached);
 }

@@ -21,7 +21,7 @@ ${lost(result)}`;
 const prediction = ({ predicted }: SystemResult): string =>
   predicted.maxMs === 0 ? predicted.why : `${span(predicted)}: ${predicted.why}`;
 
-function times({ phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted }: SystemResult): string {
+function times({ phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures }: SystemResult): string {
   const inside =
     asPredicted === null
       ? ''
@@ -29,7 +29,7 @@ function times({ phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredic
         ? ' <small class="good">✓ inside</small>'
         : ' <small class="bad">✕ outside</small>';
   const goesOn = predicted.maxMs === 0;
-  const late = phases.writableMs !== null && phases.writableMs > targetMs;
+  const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
   const line = (name: string, ms: number | null, expected = '', target = '', odd = '') =>
     `<tr class="${odd}"><th scope="row">${name}</th><td class="n">${seconds(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
   const range = `${escaped(span(predicted))}${inside}`;

@@ -1,9 +1,10 @@
 import { count, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { cureWords } from '../app/judge.ts';
+import { backAfter, cureWords } from '../app/judge.ts';
 import { takerOf } from '../measured.ts';
-import { worst } from '../repeat.ts';
+import { type StepProblem, worst } from '../repeat.ts';
 import { seconds } from '../words.ts';
+import { overloadNotes } from './host-load.ts';
 import { escaped } from './markup.ts';
 import { chart, scaleOf } from './report-html-chart.ts';
 import { figureTables } from './report-html-figures.ts';
@@ -21,19 +22,20 @@ const verdicts: Readonly<Record<DrillVerdict, string>> = {
  * Reports of drills as one HTML page that asks nobody for anything: no script, no font, no picture from elsewhere. Several
  * runs of one drill come with their minimum, median and maximum; different drills with a list.
  */
-export function html(reports: readonly DrillReport[]): string {
+export function html(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
   const [first] = reports;
-  const single = reports.length === 1 && first !== undefined;
+  const verdict = worst([...reports, ...problems]);
+  const single = reports.length === 1 && first !== undefined && problems.length === 0;
   const drills = [...new Set(reports.map(({ drill }) => drill))];
   const title = single
     ? first.drill
     : drills.length === 1
-      ? `${drills[0]}, ${reports.length} runs`
+      ? `${drills[0]}, ${plural(reports.length, 'run')}`
       : `${reports.length} drills`;
   const stacks = [...new Set(reports.map(({ stack }) => stack))].join(', ');
   const body = single
     ? `${head(first, 'h1')}${run(first, 'h2')}`
-    : `<header><p class="eyebrow">Drills on ${escaped(stacks)}</p><div class="title"><h1>${escaped(title)}</h1>${badge(worst(reports))}</div></header>
+    : `<header><p class="eyebrow">Drills on ${escaped(stacks)}</p><div class="title"><h1>${escaped(title)}</h1>${badge(verdict)}</div>${problems.map(reason).join('')}</header>
 ${drills.length === 1 ? spreads(reports) : ''}${runsTable(reports, verdicts)}
 ${reports.map((report, index) => `<article id="run-${index + 1}">${head(report, 'h2', `Run ${index + 1}`)}${run(report, 'h3')}</article>`).join('\n')}`;
   return `<!doctype html>
@@ -44,7 +46,7 @@ ${reports.map((report, index) => `<article id="run-${index + 1}">${head(report, 
 <meta name="color-scheme" content="light dark">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
 <link rel="icon" href="data:,">
-<title>${escaped(title)}: ${verdicts[worst(reports)].slice(2).toLowerCase()}</title>
+<title>${escaped(title)}: ${verdicts[verdict].slice(2).toLowerCase()}</title>
 <style>${style}</style>
 </head>
 <body>
@@ -59,8 +61,10 @@ ${body}
 
 const badge = (verdict: DrillVerdict): string => `<strong class="verdict ${verdict}">${verdicts[verdict]}</strong>`;
 
+const reason = ({ verdict, why }: StepProblem): string => `<p class="why ${verdict}">${escaped(why)}</p>`;
+
 function head(report: DrillReport, heading: 'h1' | 'h2', eyebrow = `Drill on ${report.stack}`): string {
-  const { drill, does, target, fault, injectedAt, startedAt, endedAt, healed, verdict, why } = report;
+  const { drill, does, target, fault, injectedAt, startedAt, endedAt, healed, verdict } = report;
   const facts: [string, string][] = [
     ['Target', target],
     ['Fault', fault],
@@ -71,7 +75,9 @@ function head(report: DrillReport, heading: 'h1' | 'h2', eyebrow = `Drill on ${r
   return `<header><p class="eyebrow">${escaped(eyebrow)}</p>
 <div class="title"><${heading}>${escaped(drill)}</${heading}>${badge(verdict)}</div>
 <p class="does">${escaped(does)}</p>
-<p class="why ${verdict}">${escaped(why)}</p>
+${reason(report)}${overloadNotes(report)
+  .map((text) => `<p class="why" role="note">${escaped(text)}</p>`)
+  .join('')}
 <dl class="facts">${facts.map(([name, value]) => `<div><dt>${name}</dt><dd>${escaped(value)}</dd></div>`).join('')}</dl></header>`;
 }
 
@@ -83,8 +89,7 @@ function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
   if (apps.length === 0) return '';
   const rows = apps.map((one) => {
     const figures = [count(one.requests), count(one.failed), ...[one.slowestMs, one.outageMs].map(seconds)];
-    const back = one.backMs === null ? 'never' : seconds(one.backMs);
-    return `<tr><th scope="row">${escaped(one.app)}</th>${[...figures, back, seconds(one.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
+    return `<tr><th scope="row">${escaped(one.app)}</th>${[...figures, backAfter(one), seconds(one.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
   });
   const titles = ['requests', 'failed', 'slowest', 'outage', 'back after', 'of that its own'];
   return `<section class="system"><${heading}>Applications</${heading}><table><thead><tr><th></th>${titles.map((title) => `<th class="n">${title}</th>`).join('')}</tr></thead><tbody>${rows.join('')}</tbody></table></section>`;

@@ -1,8 +1,10 @@
 import { plain } from '../../base/format.ts';
 import { strandedWords } from '../../stack/stranded.ts';
 import type { DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
-import { appWords, cureWords } from '../app/judge.ts';
+import { appFailures, appWords, cureWords, isFailing } from '../app/judge.ts';
+import type { StepProblem } from '../repeat.ts';
 import { limit, seconds, span } from '../words.ts';
+import { overloadNotes } from './host-load.ts';
 import { escaped } from './markup.ts';
 
 type Case = {
@@ -14,18 +16,23 @@ type Case = {
   readonly out: readonly string[];
 };
 
+const outcomes = { passed: null, failed: 'failure', inconclusive: 'error', 'not-run': 'skipped' } as const;
+
 /**
  * Reports of drills as JUnit XML, as Jenkins, GitLab and GitHub's actions read it: a suite for each drill, a case for each of
  * its systems, whose time is the one to the first lasting write, and one for the healing. Not run is skipped, inconclusive
  * is an error. Valid by Jenkins' junit-10.xsd.
  */
-export function junit(reports: readonly DrillReport[]): string {
+export function junit(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
   const suites = reports.map((report, index) => {
     const same = reports.filter(({ drill }) => drill === report.drill);
     const run = same.length > 1 ? ` (run ${same.indexOf(report) + 1})` : '';
     return { report, index, run, cases: casesOf(report) };
   });
-  const all = suites.flatMap(({ cases }) => cases);
+  const steps = problems.map(
+    ({ verdict, why }): Case => ({ name: 'verdict', took: null, outcome: outcomes[verdict], said: why, out: [] }),
+  );
+  const all = [...suites.flatMap(({ cases }) => cases), ...steps];
   const tookMs = suites.reduce((sum, { report }) => sum + lengthMs(report), 0);
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -46,11 +53,21 @@ export function junit(reports: readonly DrillReport[]): string {
       ...cases.flatMap((one) => caseLines(one, report.drill, run)),
       ...block(
         'system-out',
-        report.timeline.map(({ atMs, source, text }) => `${at(atMs)}  ${source}  ${plain(text)}`),
+        [
+          ...overloadNotes(report),
+          ...report.timeline.map(({ atMs, source, text }) => `${at(atMs)}  ${source}  ${plain(text)}`),
+        ],
         4,
       ),
       '  </testsuite>',
     ]),
+    ...(steps.length === 0
+      ? []
+      : [
+          `  <testsuite${attributes({ name: 'steps', ...tally(steps), id: String(suites.length), package: 'paws-top' })}>`,
+          ...steps.flatMap((one) => caseLines(one, 'steps', '')),
+          '  </testsuite>',
+        ]),
     '</testsuites>',
     '',
   ].join('\n');
@@ -73,11 +90,12 @@ function casesOf(report: DrillReport): Case[] {
   });
   for (const one of report.apps ?? []) {
     const { app, requests, failed, outageMs, backMs, ownMs } = one;
+    const failures = appFailures(one);
     cases.push({
       name: app,
       took: backMs,
-      outcome: backMs === null ? 'failure' : null,
-      said: backMs === null ? appWords(one) : '',
+      outcome: failures.length > 0 ? 'failure' : isFailing(one) ? 'error' : null,
+      said: failures.length > 0 ? failures.join(' ') : appWords(one),
       out: [`${requests} requests, ${failed} failed; outage ${seconds(outageMs)}, of that its own ${seconds(ownMs)}`],
     });
   }
@@ -92,7 +110,7 @@ function casesOf(report: DrillReport): Case[] {
       out: [],
     });
   // Whatever the verdict hangs on, it is never green as a whole when the drill was not.
-  const outcome = ({ passed: null, failed: 'failure', inconclusive: 'error', 'not-run': 'skipped' } as const)[verdict];
+  const outcome = outcomes[verdict];
   if (outcome !== null && !cases.some((one) => one.outcome === outcome))
     cases.push({ name: 'verdict', took: null, outcome, said: why, out: [] });
   return cases;
@@ -130,6 +148,7 @@ function properties({
   why,
   injectedAt,
   systems,
+  hostLoad,
 }: DrillReport): Record<string, string> {
   const figures = systems.flatMap(({ system, phases, outageMs, writes }) => {
     const values = { writableMs: phases.writableMs, outageMs, lost: writes.lost };
@@ -137,7 +156,18 @@ function properties({
       ([name, value]) => [`${system}.${name}`, value === null ? '' : String(value)] as const,
     );
   });
-  return { stack, target, fault, does, verdict, why, injectedAt: injectedAt ?? '', ...Object.fromEntries(figures) };
+  const load = hostLoad === undefined ? {} : { hostOverloaded: String(hostLoad.overloaded) };
+  return {
+    stack,
+    target,
+    fault,
+    does,
+    verdict,
+    why,
+    injectedAt: injectedAt ?? '',
+    ...load,
+    ...Object.fromEntries(figures),
+  };
 }
 
 function caseLines({ name, took, outcome, said, out }: Case, drill: string, run: string): string[] {

@@ -1,9 +1,11 @@
 import { faultName, isNetworkFault } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan, DrillReport, Ledger, Prediction, Seen, SystemResult } from '../../systems/kit/drills/types.ts';
+import { withApps } from '../app/judge.ts';
+import { type AppProbe, appResult } from '../app/probe.ts';
 import { judge, type Measurement } from '../judge.ts';
 import { epochOf, type Recorder } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
-import { laneOf, tally } from './tally.ts';
+import { laneOf, outagesOf, tally } from './tally.ts';
 
 /** What was found out of one system. */
 export type Found = {
@@ -22,6 +24,8 @@ export type Outcome = {
   readonly stack: string;
   readonly recorder: Recorder;
   readonly found: readonly Found[];
+  /** The applications that were probed. */
+  readonly probes?: readonly AppProbe[];
   readonly before: Seen;
   readonly after: Seen | null;
   readonly perSecond: number;
@@ -40,7 +44,7 @@ const mostLost = 100;
 
 /** The report of a drill whose faults were injected. Pure but for the clock. */
 export function reportOf(outcome: Outcome): DrillReport {
-  const { recorder, found, healed, healingAt, stopped, meddled } = outcome;
+  const { recorder, found, healed, healingAt, stopped, meddled, writtenUntil, perSecond, probes = [] } = outcome;
   const injectedAt = recorder.injectedAt() ?? performance.now();
   const measured = found.map((each) => measure(each, outcome, injectedAt));
   const judgement = judge({
@@ -55,7 +59,7 @@ export function reportOf(outcome: Outcome): DrillReport {
     const { asPredicted = null, failures = [] } = judgement.systems[index] ?? {};
     return { ...result, asPredicted, failures };
   });
-  return {
+  const report: DrillReport = {
     ...headOf(outcome),
     injectedAt: new Date(epochOf(injectedAt)).toISOString(),
     healed,
@@ -65,6 +69,17 @@ export function reportOf(outcome: Outcome): DrillReport {
     verdict: judgement.verdict,
     why: judgement.why,
   };
+  const writable = systems.map(({ phases }) => phases.writableMs);
+  const times = {
+    injectedAt,
+    writableAt: writable.includes(null) ? null : injectedAt + Math.max(0, ...writable.map(Number)),
+    databaseOutages: found.flatMap(({ ledger }) => outagesOf(ledger.attempts(), writtenUntil, perSecond)),
+    isStopped: stopped,
+  };
+  return withApps(
+    report,
+    probes.map((probe) => appResult(probe, times)),
+  );
 }
 
 /** The report of a drill that broke nothing. `missing`: why, in sentences. */
@@ -140,7 +155,8 @@ function measure(
   const survivedMs = attempts.flatMap(({ id, outcome, endedAt }) =>
     outcome === 'acked' && endedAt !== null && read?.has(id) === true ? [endedAt - injectedAt] : [],
   );
-  return { result, measurement: { ...result, expects, survivedMs, stopsByMs, fitful, full } };
+  const stalledMs = to - (outagesOf(attempts, to, perSecond).find(({ open }) => open)?.start ?? to);
+  return { result, measurement: { ...result, expects, survivedMs, stopsByMs, fitful, full, stalledMs } };
 }
 
 const unpredicted: Prediction = { minMs: 0, maxMs: 0, boundMs: 0, why: 'nothing was predicted' };

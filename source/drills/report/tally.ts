@@ -45,8 +45,8 @@ export function tally({ attempts, read, injectedAt, from, to, perSecond = 20, fi
     (most, gap) => (most === null || length(gap) > length(most) ? gap : most),
     null,
   );
-  const excusedMs = Math.max(250, 5 * (1000 / perSecond));
-  const stopped = longest !== null && length(longest) > excusedMs && (longest.open || !fitful) ? longest : null;
+  const stopped =
+    longest !== null && length(longest) > excusedMs(perSecond) && (longest.open || !fitful) ? longest : null;
   return {
     outageMs: read === null || longest === null ? null : length(longest),
     writableAt: writableAt(lasting, stopped, injectedAt ?? from),
@@ -61,6 +61,13 @@ export function tally({ attempts, read, injectedAt, from, to, perSecond = 20, fi
     twoPrimariesMs: sideBySideMs(acks, injectedAt),
   };
 }
+
+/** A gap between acknowledgements up to this long is no outage. */
+const excusedMs = (perSecond: number): number => Math.max(250, 5 * (1000 / perSecond));
+
+/** Every interval in which no write was acknowledged, until `to`, when writing ended. */
+export const outagesOf = (attempts: readonly Attempt[], to: number, perSecond: number): readonly Gap[] =>
+  gapsBetween(acksOf(attempts), to).filter((gap) => length(gap) > excusedMs(perSecond));
 
 /** How attempts ended; what is still under way counts as indeterminate. */
 function countAttempts(attempts: readonly Attempt[]): Counts {

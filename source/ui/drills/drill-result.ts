@@ -1,5 +1,6 @@
 import { count } from '../../base/format.ts';
-import { appWords, cureWords } from '../../drills/app/judge.ts';
+import { appFailures, appWords, cureWords, isFailing } from '../../drills/app/judge.ts';
+import { overloadNotes } from '../../drills/report/host-load.ts';
 import { limit, span as range, seconds } from '../../drills/words.ts';
 import type { AppResult, DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
@@ -11,12 +12,13 @@ import { verdictMarks } from '../frame/doing.ts';
 export function verdictLines(report: DrillReport, columns: number): readonly Spans[] {
   const { verdict, healed, fault, target, apps = [] } = report;
   // An application that is back has a row of its own.
-  const back = apps.filter(({ backMs }) => backMs !== null);
+  const back = apps.filter((app) => !isFailing(app));
   const why = back.reduce((text, app) => text.replace(` ${appWords(app)}`, ''), report.why);
   const word = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
   return [
     [verdictMarks[verdict], span(` ${word}`, 'strong'), span(` · ${clean(`${fault} of ${target}`)}`)],
     ...wrap(clean(why, 2_000), columns - 2).map((line) => [span(`  ${line}`)]),
+    ...overloadNotes(report).flatMap((text) => hung([span('▲', 'warning'), span(' ')], text, columns)),
     ...(healed || verdict === 'not-run'
       ? []
       : [[span('✖', 'bad'), span(' not everything is healed: H heals', 'strong')]]),
@@ -29,8 +31,8 @@ export const resultLines = (report: DrillReport, columns: number): readonly Span
     wrap(clean(appFacts(app)), columns - nameColumns - 2).map(
       (line, part): Spans => [
         span(fill(index + part === 0 ? 'App' : '', nameColumns), 'strong'),
-        part === 0 ? (app.backMs === null ? verdictMarks.failed : verdictMarks.passed) : span(' '),
-        span(` ${line}`, app.backMs === null ? 'strong' : 'plain'),
+        part === 0 ? appMark(app) : span(' '),
+        span(` ${line}`, isFailing(app) ? 'strong' : 'plain'),
       ],
     ),
   ),
@@ -50,6 +52,9 @@ export const resultLines = (report: DrillReport, columns: number): readonly Span
   ),
 ];
 const nameColumns = 9;
+
+const appMark = (app: AppResult): Span =>
+  verdictMarks[appFailures(app).length > 0 ? 'failed' : isFailing(app) ? 'inconclusive' : 'passed'];
 
 const appFacts = (app: AppResult): string =>
   `${appWords(app)} ${count(app.failed)} of ${count(app.requests)} requests failed, the slowest took ${seconds(app.slowestMs)}`;
@@ -94,14 +99,19 @@ function facts(result: SystemResult, why: string): readonly Fact[] {
 }
 const neutral = span('·', 'faint');
 
-function outage({ outageMs, predicted, asPredicted, targetMs }: SystemResult): Fact {
+function outage({ outageMs, predicted, asPredicted, targetMs, failures }: SystemResult): Fact {
   const said = `predicted: ${range(predicted)}; target: ${limit(targetMs)}`;
   if (outageMs === null)
     return { mark: verdictMarks.inconclusive, text: `the outage is not known (${said})`, strong: true };
   const fits =
     asPredicted === null ? 'not compared with the prediction' : asPredicted ? 'as predicted' : 'not as predicted';
+  // An outage that lasts until the healing on purpose is longer than the target, and no failure.
   const mark =
-    outageMs > targetMs ? verdictMarks.failed : asPredicted === false ? span('▲', 'warning') : verdictMarks.passed;
+    outageMs > targetMs && failures.length > 0
+      ? verdictMarks.failed
+      : asPredicted === false
+        ? span('▲', 'warning')
+        : verdictMarks.passed;
   return { mark, text: `no write got through for ${seconds(outageMs)}, ${fits} (${said})` };
 }
 

@@ -2,6 +2,7 @@ import { list } from '../../base/format.ts';
 import type { System } from '../../base/topology.ts';
 import { requestCalled } from '../../drills/requests.ts';
 import { limit } from '../../drills/words.ts';
+import { holdDownMs } from '../../systems/kit/drills/durations.ts';
 import { faultName, isNetworkFault, takesAway } from '../../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillPlan, Fault, Stage, Target } from '../../systems/kit/drills/types.ts';
 import { systemCalled, systemTitle } from '../../systems/systems.ts';
@@ -54,12 +55,12 @@ function faultSentence(fault: Fault, targets: readonly Target[]): string {
 }
 
 /** When and how it is mended. */
-export function healing({ hold }: Drill, predictions: DrillPlan['predictions']): string {
+export function healing(drill: Drill, predictions: DrillPlan['predictions']): string {
+  const { hold } = drill;
   if (hold === 'none') return 'Nothing has to be mended afterwards.';
-  const latest = Math.max(0, ...Object.values(predictions).map(({ maxMs }) => maxMs));
   const when =
     hold === 'recovered'
-      ? `as soon as writes go on${latest > 0 ? `, at the latest after ${Math.ceil(latest / 1000)} s` : ''}`
+      ? `as soon as writes go on, at the latest after ${Math.ceil(holdDownMs({ drill, predictions }) / 1000)} s`
       : `after ${limit(hold.ms)}`;
   return `Healed by itself ${when}, even if paws-top is killed meanwhile.`;
 }

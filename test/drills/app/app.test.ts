@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type App, appsIn } from '../../../source/base/app.ts';
 import { historyText } from '../../../source/commands/drill/drill-runs-text.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
@@ -8,11 +8,11 @@ import { askApp, nameOf } from '../../../source/drills/app/app.ts';
 import { withCures } from '../../../source/drills/app/cures.ts';
 import { appWords, withApps } from '../../../source/drills/app/judge.ts';
 import { type Answer, appResult } from '../../../source/drills/app/probe.ts';
-import { brokenLimits, limitsOf } from '../../../source/drills/chain-limits.ts';
-import { readYaml } from '../../../source/drills/chain-nodes.ts';
+import { brokenLimits, withLimits } from '../../../source/drills/report/expectations.ts';
 import { html } from '../../../source/drills/report/report-html.ts';
 import { junit } from '../../../source/drills/report/report-junit.ts';
 import { strandedWords } from '../../../source/stack/stranded.ts';
+import type { LimitsBySystem } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 const answers = (
@@ -52,6 +52,58 @@ test('one that goes on has no outage, one that does not come back has no end of 
     'failed',
     expect.stringMatching(/^http:\/\/shop\/ has not come back \(ECONNREFUSED\)\. /),
   ]);
+});
+
+describe('an application that is failing when the drill ends', () => {
+  const relapse = answers(
+    [0, 1_000, null],
+    [1_000, 3_000, 'HTTP 500'],
+    [3_000, 48_000, null],
+    [48_000, 52_000, 'HTTP 500'],
+  );
+  const judged = (all: readonly Answer[], more: Partial<Parameters<typeof appResult>[1]> = {}) =>
+    withApps(patroniLeaderKill, [
+      appResult({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
+    ]);
+  const options = { color: false, ascii: false, width: 120 };
+
+  test('keeps the figures of its first recovery, and fails the drill', () => {
+    const report = judged(relapse);
+    expect(report).toMatchObject({
+      verdict: 'failed',
+      apps: [{ outageMs: 2_100, backMs: 2_020, ownMs: 520, failingSinceMs: 46_920 }],
+    });
+    const history = historyText(report.drill, { reports: [report], notes: [] }, options);
+    for (const text of [drillText(report, options), html([report]), junit([report]), history]) {
+      expect(text).toContain('came back after 2.0 s');
+      expect(text).not.toMatch(/never(?! sent)|has not come back/);
+    }
+    expect(junit([report])).toMatch(/<testcase name="http:..shop.".*\n *<failure/);
+  });
+
+  test.each([
+    ['database', { databaseOutages: [{ start: 47_900, end: 52_000 }] }],
+    ['stopped', { isStopped: true }],
+  ])('is not blamed, and the drill does not pass: %s', (excused, more) => {
+    const report = withLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
+    expect(report).toMatchObject({ verdict: 'inconclusive', apps: [{ excused, backMs: 2_020 }] });
+    expect(junit([report])).not.toContain('<failure');
+  });
+
+  test('is blamed if it had been failing long before its database did', () => {
+    const databaseOutages = [
+      { start: 1_000, end: 2_500 },
+      { start: 60_000, end: 62_000 },
+    ];
+    const report = judged(answers([0, 1_000, null], [1_000, 62_000, 'HTTP 500']), { databaseOutages });
+    expect(report).toMatchObject({ verdict: 'failed', apps: [{ backMs: null }] });
+  });
+
+  test('and recovers with its database a second time has no delay of its own', () => {
+    const all = [...relapse, ...answers([52_000, 54_000, null])];
+    const report = judged(all, { databaseOutages: [{ start: 47_900, end: 52_000 }] });
+    expect(report).toMatchObject({ verdict: 'passed', apps: [{ ownMs: 20 }] });
+  });
 });
 
 test('what somebody wrote stays text, and secrets are not printed', () => {
@@ -105,9 +157,8 @@ test('cures fit what was seen, and stand in every report with their sources', as
   );
 });
 
-const limitsIn = (text: string) => limitsOf(readYaml(text));
 test('a drill file says what an application is held to', () => {
-  const held = limitsIn('app: { outage: 3s, failed: 5% }');
+  const held = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
   const report = withApps(patroniLeaderKill, [
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
   ]);
@@ -115,7 +166,7 @@ test('a drill file says what an application is held to', () => {
     'http://shop/: out for 7.1 s, at most 3 s were asked for',
     'http://shop/: 58.3 % of its requests failed, at most 5 % were asked for',
   ]);
-  expect(brokenLimits(limitsIn('app: { outage: 30s }'), report)).toEqual([]);
+  expect(brokenLimits({ app: { outageMs: 30_000 } }, report)).toEqual([]);
   expect(brokenLimits(held, patroniLeaderKill)).toEqual(['no application was asked: name it under app']);
 });
 
@@ -124,7 +175,6 @@ const fail = (what: string): never => {
 };
 test.each([
   ['ftp://shop', 'the URL of an app begins with http:// or https://'],
-  [{ urll: 'http://shop' }, 'an app has no key "urll"; allowed are url, method, headers, body, status, text, command'],
   [{ status: 200 }, 'an app needs a url or a command'],
   [{ url: 'http://shop', method: 'GET /' }, 'the method of an app is a word'],
   [{ url: 'http://shop', headers: { a: null } }, 'the header "a" of an app has no text'],

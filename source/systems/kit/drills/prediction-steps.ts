@@ -2,7 +2,7 @@ import type { System } from '../../../base/topology.ts';
 import type { Drill, Facts, Fault, Prediction, Seen } from './types.ts';
 
 /** One thing that has to happen before writes are back. Steps follow each other, so their times add up. ms */
-export type Step = { readonly minMs: number; readonly maxMs: number; readonly text: string };
+export type Step = { readonly minMs: number; readonly maxMs: number; readonly text: string; readonly isHealing?: true };
 
 export const step = (minMs: number, maxMs: number, text: string): Step => ({ minMs, maxMs, text });
 
@@ -21,6 +21,7 @@ export function predictionOf(steps: readonly Step[]): Prediction {
       .map((one) => one.text)
       .filter((text) => text !== '')
       .join('; '),
+    ...(steps.some(({ isHealing }) => isHealing) ? { untilHealed: true } : {}),
   };
 }
 
@@ -53,7 +54,8 @@ export function mending({ hold, broken }: Question): Step {
   const held = typeof hold === 'object' ? hold.ms : 0;
   const slow = broken.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
   const text = held === 0 ? 'until it is mended' : `it is left so for ${seconds(held)}`;
-  return slow
+  const healing = slow
     ? step(held, held + 5000, `${text} and started again within 5 s`)
     : step(held, held + 1500, `${text} and mended within 1.5 s`);
+  return { ...healing, isHealing: true };
 }

@@ -86,12 +86,28 @@ export type AppResult = {
   readonly slowestMs: number | null;
   /** Longest time between two good answers; null: it has not come back. */
   readonly outageMs: number | null;
-  /** Since when it answers for good, from the injection; 0: it went on. null: it does not. */
+  /** When it last came back, from the injection; 0: it went on. null: it has not come back. */
   readonly backMs: number | null;
   /** How much of that was after its databases took writes; null: not known, or there was no outage. */
   readonly ownMs: number | null;
   /** What it said last when it was not well. */
   readonly why: string | null;
+  /** Its last good answer before the failures with which the drill ended, from the injection; absent: it ended healthy. */
+  readonly failingSinceMs?: number;
+  /** Why those failures do not count against it: its database was failing too, or the drill was stopped. */
+  readonly excused?: 'database' | 'stopped';
+  /** The limits of a drill file that it broke; absent: none. */
+  readonly brokenLimits?: readonly string[];
+};
+
+/** The load of the machine that ran paws-top, in the busiest five seconds of a drill. It never changes the verdict. */
+export type HostLoad = {
+  readonly overloaded: boolean;
+  /** The longest time for which paws-top itself did not run. */
+  readonly eventLoopDelayMs: number;
+  /** Share of the time in which some task waited for a CPU; null: the kernel does not report it. */
+  readonly cpuPressurePercent: number | null;
+  readonly runnablePerCore: number;
 };
 
 export type DrillVerdict = 'passed' | 'failed' | 'inconclusive' | 'not-run';
@@ -117,6 +133,8 @@ export type DrillReport = {
   readonly stranded?: readonly Stranded[];
   /** What is known to help those, and applications that were late; absent: there is nothing to mend. */
   readonly cures?: readonly Cure[];
+  /** Absent: the drill ended before it wrote anything. */
+  readonly hostLoad?: HostLoad;
   readonly timeline: readonly { readonly atMs: number; readonly source: string; readonly text: string }[];
   readonly verdict: DrillVerdict;
   readonly why: string;

@@ -1,0 +1,95 @@
+import { count } from '../../base/format.ts';
+import type {
+  AppLimits,
+  AppResult,
+  DrillReport,
+  Expectation,
+  Limits,
+  LimitsBySystem,
+  SystemResult,
+} from '../../systems/kit/drills/types.ts';
+import { measuredSystems } from '../measured.ts';
+import { limit, seconds } from '../words.ts';
+
+/** Raises the target where a drill file allows more time: the fault then stays that long, and the drill does not fail sooner. */
+export function withLongerTarget(expectation: Expectation, limits: Limits | undefined): Expectation {
+  // Such a target counts from the healing, while limits count from the fault.
+  if (expectation.outage === 'until-healed') return expectation;
+  return { ...expectation, targetMs: Math.max(expectation.targetMs, limits?.writableMs ?? limits?.outageMs ?? 0) };
+}
+
+/** Holds a report to the `expect` of a drill file. A broken limit fails the drill, and is listed with its system or application. */
+export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
+  const broken = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
+  if (broken.length === 0) return report;
+  const apps = report.apps?.map((app) => {
+    const own = brokenByApp(app, limits.app, report);
+    return own.length === 0 ? app : { ...app, brokenLimits: own };
+  });
+  return {
+    ...report,
+    systems: report.systems.map((result) => ({
+      ...result,
+      failures: [...result.failures, ...brokenBySystem(result, limits[result.system], report)],
+    })),
+    ...(apps === undefined ? {} : { apps }),
+    verdict: 'failed',
+    why: [...broken.map((text) => `${text}.`), report.why].join(' '),
+  };
+}
+
+/** The limits that a drill broke, in sentences. */
+export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): readonly string[] => [
+  ...report.systems.flatMap((result) => brokenBySystem(result, limits[result.system], report)),
+  ...(report.apps ?? []).flatMap((app) => brokenByApp(app, limits.app, report)),
+  ...(needsFigures(report) ? unmeasured(report, limits) : []),
+];
+
+/** A missing figure breaks its limit, unless the drill is inconclusive anyway, as when it was stopped. */
+const needsFigures = ({ verdict }: DrillReport): boolean => verdict !== 'inconclusive';
+
+const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem): readonly string[] => [
+  ...measuredSystems()
+    .filter((name) => limits[name] !== undefined && !systems.some(({ system }) => system === name))
+    .map((name) => `${name} was not measured`),
+  ...(limits.app !== undefined && apps.length === 0 ? ['no application was asked: name it under app'] : []),
+];
+
+const exceeds = (figure: number | null, max: number | undefined, isRequired: boolean): max is number =>
+  max !== undefined && (figure === null ? isRequired : figure > max);
+
+function brokenByApp(result: AppResult, limits: AppLimits | undefined, report: DrillReport): readonly string[] {
+  const { outageMs, failedPercent } = limits ?? {};
+  const isComplete = needsFigures(report) && result.excused === undefined;
+  const failed = result.requests === 0 ? 100 : (100 * result.failed) / result.requests;
+  return [
+    ...(exceeds(result.outageMs, outageMs, isComplete)
+      ? [`${result.app}: out for ${measured(result.outageMs)}, at most ${limit(outageMs)} were asked for`]
+      : []),
+    // The share of a drill that was cut short is too high.
+    ...(isComplete && exceeds(failed, failedPercent, true)
+      ? [`${result.app}: ${failed.toFixed(1)} % of its requests failed, at most ${failedPercent} % were asked for`]
+      : []),
+  ];
+}
+
+function brokenBySystem(result: SystemResult, limits: Limits | undefined, report: DrillReport): readonly string[] {
+  if (limits === undefined) return [];
+  const isComplete = needsFigures(report);
+  const { system, outageMs, phases, writes } = result;
+  return [
+    ...(exceeds(outageMs, limits.outageMs, isComplete)
+      ? [`${system}: writes were out for ${measured(outageMs)}, at most ${limit(limits.outageMs)} were asked for`]
+      : []),
+    ...(exceeds(phases.writableMs, limits.writableMs, isComplete)
+      ? [`${system}: writable after ${measured(phases.writableMs)}, at most ${limit(limits.writableMs)} were asked for`]
+      : []),
+    ...(exceeds(writes.lost, limits.lost, isComplete)
+      ? [`${system}: ${lostWords(writes.lost)}, at most ${count(limits.lost)} were asked for`]
+      : []),
+  ];
+}
+
+const measured = (ms: number | null): string => (ms === null ? 'an unknown time' : seconds(ms));
+const lostWords = (lost: number | null): string =>
+  lost === null ? 'nobody knows how many acknowledged writes were lost' : `${count(lost)} acknowledged writes lost`;

@@ -1,0 +1,86 @@
+import { cpus, loadavg } from 'node:os';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { readText } from '../../engine/surroundings.ts';
+import type { HostLoad } from '../../systems/kit/drills/types.ts';
+import { seconds } from '../words.ts';
+
+const sampleMs = 500;
+/** Starting a container keeps every core busy for a moment, so load counts as the mean over this long. ms */
+const windowMs = 5_000;
+/** From these values on, the host distorts a drill's times. */
+const overload = { eventLoopDelayMs: 500, cpuPressurePercent: 80, runnablePerCore: 4 } as const;
+
+export type LoadSample = {
+  /** Monotonic ms. */
+  readonly at: number;
+  readonly runnablePerCore: number;
+  /** For how long some task has waited for a CPU since boot; null: the kernel does not report it. */
+  readonly stalledMs: number | null;
+};
+
+/** Measures the load of this machine until `stop`, which returns the result. */
+export function measureHostLoad(): { readonly stop: () => HostLoad } {
+  // Not availableParallelism(): that follows a container's quota, while /proc/loadavg counts the whole machine.
+  const cores = Math.max(1, cpus().length);
+  const delay = monitorEventLoopDelay({ resolution: 20 });
+  delay.enable();
+  const samples = [sample(cores)];
+  const timer = setInterval(() => samples.push(sample(cores)), sampleMs).unref();
+  return {
+    stop() {
+      clearInterval(timer);
+      delay.disable();
+      return hostLoadOf([...samples, sample(cores)], delay.max / 1e6);
+    },
+  };
+}
+
+/** Formats: proc_loadavg(5), and Documentation/accounting/psi.rst of Linux. Other systems have only the load average. */
+function sample(cores: number): LoadSample {
+  const runnable = / (\d+)\//.exec(readText('/proc/loadavg') ?? '')?.[1];
+  const stalledUs = /^some .*total=(\d+)/.exec(readText('/proc/pressure/cpu') ?? '')?.[1];
+  return {
+    at: performance.now(),
+    runnablePerCore: Number(runnable ?? loadavg()[0] ?? 0) / cores,
+    stalledMs: stalledUs === undefined ? null : Number(stalledUs) / 1_000,
+  };
+}
+
+/** Summarises samples by their busiest five seconds; a shorter drill is one window. */
+export function hostLoadOf(samples: readonly LoadSample[], eventLoopDelayMs: number): HostLoad {
+  const full = samples.flatMap((first, index) => {
+    const end = samples.findIndex(({ at }) => at - first.at >= windowMs);
+    return end < 0 ? [] : [samples.slice(index, end + 1)];
+  });
+  const windows = full.length > 0 ? full : [samples];
+  const pressures = windows.flatMap((window) => pressurePercent(window) ?? []);
+  const means = windows.map((window) => window.reduce((sum, one) => sum + one.runnablePerCore, 0) / window.length);
+  const load = {
+    eventLoopDelayMs: Math.round(eventLoopDelayMs),
+    cpuPressurePercent: pressures.length === 0 ? null : Math.round(Math.max(...pressures)),
+    runnablePerCore: Math.round(10 * Math.max(...means)) / 10,
+  };
+  return { overloaded: symptomsOf(load).length > 0, ...load };
+}
+
+function pressurePercent(window: readonly LoadSample[]): number | null {
+  const [first, last] = [window[0], window.at(-1)];
+  if (first?.stalledMs == null || last?.stalledMs == null || last.at - first.at < sampleMs) return null;
+  return Math.min(100, (100 * (last.stalledMs - first.stalledMs)) / (last.at - first.at));
+}
+
+function symptomsOf({ eventLoopDelayMs, cpuPressurePercent, runnablePerCore }: Omit<HostLoad, 'overloaded'>): string[] {
+  return [
+    ...(eventLoopDelayMs >= overload.eventLoopDelayMs ? [`paws-top stalled for ${seconds(eventLoopDelayMs)}`] : []),
+    ...((cpuPressurePercent ?? 0) >= overload.cpuPressurePercent ? [`CPU pressure ${cpuPressurePercent} %`] : []),
+    ...(runnablePerCore >= overload.runnablePerCore ? [`${runnablePerCore} runnable tasks per core`] : []),
+  ];
+}
+
+/** The note that every form of a report carries when the host was overloaded; otherwise empty. */
+export function overloadNotes({ hostLoad }: { readonly hostLoad?: HostLoad }): readonly string[] {
+  if (hostLoad?.overloaded !== true) return [];
+  return [
+    `The host running paws-top was overloaded during the drill (${symptomsOf(hostLoad).join(', ')}), so the measured times may be too long.`,
+  ];
+}

@@ -1,0 +1,95 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type Outcome, tellResults } from '../../../source/commands/drill/drill-results.ts';
+import { drillText } from '../../../source/commands/drill/drill-text.ts';
+import { defaultFlags } from '../../../source/commands/flags.ts';
+import { withLimits } from '../../../source/drills/report/expectations.ts';
+import { hostLoadOf, type LoadSample, measureHostLoad } from '../../../source/drills/report/host-load.ts';
+import { html } from '../../../source/drills/report/report-html.ts';
+import { junit } from '../../../source/drills/report/report-junit.ts';
+import { verdictLines } from '../../../source/ui/drills/drill-result.ts';
+import { inconclusive, patroniLeaderKill } from '../../helpers/drill-reports.ts';
+
+const options = { color: false, ascii: false, width: 200 };
+
+describe('a limit of a drill file', () => {
+  test('fails the test case of its own system', () => {
+    const report = withLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
+    expect(report).toMatchObject({ verdict: 'failed', systems: [{ failures: [expect.any(String)] }] });
+    expect(junit([report])).toMatch(/<testcase name="patroni".*\n *<failure/);
+  });
+
+  test('does not fail an inconclusive drill for what could not be measured', () => {
+    const limits = { patroni: { lost: 0 }, redis: { lost: 0 }, etcd: { lost: 0 } };
+    expect(withLimits(inconclusive, limits).verdict).toBe('inconclusive');
+  });
+});
+
+describe('a drill file', () => {
+  async function outputsOf(more: Partial<Outcome>) {
+    const folder = mkdtempSync(join(tmpdir(), 'paws-top-verdict-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const files = { junit: join(folder, 'junit.xml'), html: join(folder, 'page.html') };
+    const outcome = { name: 'night', runs: [patroniLeaderKill], broken: [], runnable: true, stopped: false, ...more };
+    const printed = async (json: boolean) => {
+      let text = '';
+      const write = async (part: string) => {
+        text += part;
+      };
+      return { code: await tellResults(outcome, { ...defaultFlags, ...files, json }, { ...options, write }), text };
+    };
+    const { code, text } = await printed(false);
+    return {
+      code,
+      terminal: /^([A-Z ]+) {2}night$/m.exec(text)?.[1]?.toLowerCase(),
+      json: JSON.parse((await printed(true)).text).summary?.verdict,
+      html: /<title>.*: (.*)<\/title>/.exec(readFileSync(files.html, 'utf8'))?.[1],
+      junit: /<(failure|error) /.exec(readFileSync(files.junit, 'utf8'))?.[1],
+    };
+  }
+  const everywhere = (verdict: string) => ({ terminal: verdict, json: verdict, html: verdict });
+
+  test.each([[[patroniLeaderKill]], [[]]])('whose `until` times out has failed in every output (%#)', async (runs) => {
+    const outputs = await outputsOf({ runs, broken: ['ok did not come about within 1 s'] });
+    expect(outputs).toEqual({ code: 1, junit: 'failure', ...everywhere('failed') });
+  });
+
+  test('that is interrupted between two steps has passed in none', async () => {
+    const outputs = await outputsOf({ stopped: true, unfinished: true });
+    expect(outputs).toEqual({ code: 130, junit: 'error', ...everywhere('inconclusive') });
+  });
+});
+
+describe('the load of the host', () => {
+  /** 30 s of samples, of which the first `busyS` seconds have 6 tasks per core and full pressure. */
+  const samples = (busyS: number, hasPressure = true): readonly LoadSample[] =>
+    Array.from({ length: 60 }, (_, index) => ({
+      at: index * 500,
+      runnablePerCore: index < 2 * busyS ? 6 : 0.5,
+      stalledMs: hasPressure ? Math.min(index * 500, busyS * 1_000) : null,
+    }));
+
+  test('is an overload when it lasts, not when it is a burst', () => {
+    expect(hostLoadOf(samples(2), 30)).toMatchObject({ overloaded: false, cpuPressurePercent: 40 });
+    expect(hostLoadOf(samples(6), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: 100 });
+    expect(hostLoadOf(samples(6, false), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: null });
+  });
+
+  test('includes a stall of this process', async () => {
+    const load = measureHostLoad();
+    const ticks = () => new Promise((resolve) => setTimeout(resolve, 60));
+    await ticks();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+    await ticks();
+    expect(load.stop().eventLoopDelayMs).toBeGreaterThanOrEqual(500);
+  });
+
+  test.each([true, false])('is noted in every form of the report if it was an overload: %s', (overloaded) => {
+    const report = { ...patroniLeaderKill, hostLoad: hostLoadOf(samples(overloaded ? 6 : 0), 30) };
+    const screen = JSON.stringify(verdictLines(report, 200));
+    for (const text of [drillText(report, options), html([report]), junit([report]), screen])
+      expect(text.includes('was overloaded')).toBe(overloaded);
+  });
+});
