@@ -22,11 +22,12 @@ export async function readStaleImages(
     imageIds(cli, [...new Set(containers.map(({ container }) => container.image))]),
   ]);
   const outdated = states.filter(({ state }) => state === 'stale');
-  const replaced = containers.filter(({ container, labels }) => {
+  const suspects = containers.filter(({ container, labels }) => {
     const now = ids.get(container.image);
     const then = labels['com.docker.compose.image'];
     return now !== undefined && then !== undefined && bare(now) !== bare(then);
   });
+  const replaced = await withoutCurrent(cli, suspects, ids);
   return [
     ...outdated.map(({ name }) => ({ image: name, why: 'it was built from other files than there are now' })),
     ...[...Map.groupBy(replaced, ({ container }) => container.image)].map(([image, users]) => ({
@@ -34,6 +35,51 @@ export async function readStaleImages(
       why: `it was replaced since ${users.map(({ container }) => container.name).join(', ')} ${users.length === 1 ? 'was' : 'were'} made of it`,
     })),
   ];
+}
+
+type Platform = { readonly os?: string; readonly architecture?: string; readonly variant?: string };
+type Inspected = {
+  readonly Id?: string;
+  readonly Image?: string;
+  readonly ImageManifestDescriptor?: { readonly digest?: string; readonly platform?: Platform };
+};
+
+/**
+ * A label that differs from the image's id proves nothing. From Compose 5.4 it is the digest of one platform's manifest
+ * (pkg/compose/images.go), while the containerd store uses the digest of the index as id (moby daemon/containerd/image_inspect.go).
+ * So the engine is asked which image each container was created from.
+ */
+async function withoutCurrent(
+  cli: Run,
+  suspects: readonly ContainerDetails[],
+  ids: ReadonlyMap<string, string>,
+): Promise<readonly ContainerDetails[]> {
+  if (suspects.length === 0) return [];
+  const { stdout } = await cli(['container', 'inspect', ...suspects.map(({ container }) => container.id)]);
+  const inspected: readonly Inspected[] = JSON.parse(stdout || '[]');
+  const isCurrent = await Promise.all(
+    suspects.map(async ({ container: { id, image } }) => {
+      const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
+      if (bare(Image) === bare(ids.get(image) ?? '')) return true;
+      // A new attestation or a rebuild for another platform changes the index, but not what runs here.
+      return (
+        manifest?.platform !== undefined && (await manifestDigest(cli, image, manifest.platform)) === manifest.digest
+      );
+    }),
+  );
+  return suspects.filter((_, index) => !isCurrent[index]);
+}
+
+/** The digest of the image's manifest for one platform; null before Docker 28.1, which has no `--platform` here (API 1.49). */
+async function manifestDigest(
+  cli: Run,
+  image: string,
+  { os, architecture, variant }: Platform,
+): Promise<string | null> {
+  const platform = [os, architecture, variant].filter(Boolean).join('/');
+  const { stdout } = await cli(['image', 'inspect', '--platform', platform, image]);
+  const [found]: readonly { readonly Descriptor?: { readonly digest?: string } }[] = JSON.parse(stdout || '[]');
+  return found?.Descriptor?.digest ?? null;
 }
 
 const bare = (id: string): string => id.replace(/^sha256:/, '');

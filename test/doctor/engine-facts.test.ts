@@ -152,6 +152,21 @@ test('an image that was replaced since its container was made is stale', async (
   expect((await reading({ all: same, containers: same })).engine.staleImages).toEqual([]);
 });
 
+test.each([
+  ['the same index', 'sha256:new', 'sha256:amd64', 0],
+  ['a new index with the same manifest', 'sha256:old', 'sha256:amd64', 0],
+  ['a new manifest', 'sha256:old', 'sha256:rebuilt', 1],
+])("with the containerd store and a manifest's digest as label: %s", async (_, Image, digest, stale) => {
+  const all = [made('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:amd64' })];
+  const ImageManifestDescriptor = { digest: 'sha256:amd64', platform: { os: 'linux', architecture: 'amd64' } };
+  const cli = saying({
+    'container inspect c0ffee': JSON.stringify([{ Id: 'c0ffee', Image, ImageManifestDescriptor }]),
+    'image inspect --platform linux/amd64 redis': JSON.stringify([{ Descriptor: { digest } }]),
+    ...outputs,
+  });
+  expect((await reading({ all, containers: all, cli })).engine.staleImages).toHaveLength(stale);
+});
+
 test('a port of a service that does not run is held by another container, or by a program of this machine', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());

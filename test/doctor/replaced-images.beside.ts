@@ -1,0 +1,32 @@
+import { execFileSync } from 'node:child_process';
+import { expect, onTestFinished, test } from 'vitest';
+import { readStaleImages } from '../../source/doctor/facts-engine-images.ts';
+import { toDetails } from '../../source/engine/details.ts';
+import type { Run } from '../../source/engine/run.ts';
+import { ensureImages } from '../helpers/stack.ts';
+
+const docker = (...args: readonly string[]): string => execFileSync('docker', args, { encoding: 'utf8' }).trim();
+const cli: Run = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });
+
+test("an image is replaced when its tag has moved, not when Compose's label holds another digest", async () => {
+  await ensureImages();
+  const image = `replaced-${process.pid}:latest`;
+  docker('tag', 'paws-top/redis', image);
+  const id = docker(
+    'create',
+    '--label',
+    `com.docker.compose.project=replaced-${process.pid}`,
+    '--label',
+    `com.docker.compose.image=sha256:${'a'.repeat(64)}`,
+    image,
+    'true',
+  );
+  onTestFinished(() => {
+    docker('rm', '--volumes', id);
+    docker('rmi', image);
+  });
+  const containers = JSON.parse(docker('container', 'inspect', id)).map(toDetails);
+  expect(await readStaleImages(cli, null, containers)).toEqual([]);
+  docker('tag', 'paws-top/etcd', image);
+  expect(await readStaleImages(cli, null, containers)).toMatchObject([{ image }]);
+});
