@@ -68,19 +68,33 @@ export function messageOf({ event, alert }: News, stack: string): Message {
     times: alert.times,
     unwatchedMs: Math.round(alert.unwatchedMs),
   };
-  return { ...facts, title: titleOf(facts), text: textOf(facts) };
+  const title = titleOf(facts);
+  return { ...facts, title, text: textOf(facts, title) };
 }
 
 function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs }: Facts): string {
   const caused = cause === null || by === null || by.startsWith('action') ? cause : `${cause} by ${by}`;
-  const why = (event === 'updated' ? null : caused) ?? reasons[0];
-  const state = event === 'closed' ? `${list(systems)} ok again after ${span(durationMs)}` : level;
-  return `${stack}: ${state}${why === undefined ? '' : ` – ${why}`}`;
+  const [reason] = reasons;
+  if (event !== 'closed') {
+    const why = (event === 'updated' ? null : caused) ?? reason;
+    return `${stack}: ${level}${why === undefined ? '' : ` – ${why}`}`;
+  }
+  const recovered = `${stack}: ${list(systems)} ok again after ${span(durationMs)}`;
+  if (caused !== null) return `${recovered} – ${caused}`;
+  return reason === undefined ? recovered : `${recovered} (was: ${headlineOf(reason)})`;
 }
 
-function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: Facts): string {
+/** A reason without the explanation after its colon, which is no longer true. One word before a colon is a name, and stays. */
+function headlineOf(reason: string): string {
+  const parts = reason.split(': ');
+  const headline = parts.findIndex((part) => part.includes(' '));
+  return headline < 0 ? reason : parts.slice(0, headline + 1).join(': ');
+}
+
+/** Receivers show the text below the title, so it leaves out the reason that the title gives. */
+function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: Facts, title: string): string {
   return [
-    ...(event === 'closed' ? [] : reasons),
+    ...(event === 'closed' ? [] : reasons.filter((reason) => !title.endsWith(` – ${reason}`))),
     ...outages.map(({ system, ms, ongoing, lostMs }) => {
       const lost = lostMs === 0 ? ', no acknowledged write lost' : `, the writes of ${span(lostMs ?? 0)} lost`;
       return `${system}: ${span(ms)} without a ${takerOf(system)}${ongoing ? ' so far' : lostMs === null ? '' : lost}`;

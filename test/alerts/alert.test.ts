@@ -84,6 +84,13 @@ test('what was wrong before the start is told by its reason', () => {
   ]);
 });
 
+test('without a cause, the text does not repeat the title, and the closing title is in the past tense', () => {
+  const [opened, closed] = messagesOf({ away: 0 }, [22, noLeader], [20]);
+  expect(opened).toMatchObject({ cause: null, title: `paws: down – ${opened?.reasons[0]}` });
+  expect(opened?.text).not.toContain('no leader');
+  expect(closed?.title).toMatch(/^paws: patroni ok again after \d+ s \(was: no leader\)$/);
+});
+
 test('nothing is over because the engine is away', () => {
   expect(gist([10, stopped('redis3')], [60, engineLost(60_000)])).toEqual([
     'opened degraded redis',
