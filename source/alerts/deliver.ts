@@ -1,11 +1,13 @@
 import { spawn } from 'node:child_process';
-import { request as requestHttp } from 'node:http';
+import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { bodies } from './bodies.ts';
+import { classifyResponse } from './http-failures.ts';
 import type { Message } from './message.ts';
+import { createProxyAgent, findProxy } from './proxy.ts';
 import type { HttpReceiver, Receiver } from './receivers.ts';
 
-/** `why` has no word of the receiver's address or of its answer. `again`: it has not taken the message, and may later. */
+/** `why` never quotes the receiver's address or free text from its answer. `again`: it has not taken the message, and may later. */
 export type Failure = { readonly why: string; readonly again: boolean; readonly afterMs?: number };
 
 export type Attempt = {
@@ -19,35 +21,58 @@ export type Attempt = {
 export const deliver = (receiver: Receiver, message: Message, attempt: Attempt): Promise<Failure | null> =>
   receiver.kind === 'command' ? run(receiver.command, message, attempt) : post(receiver, message, attempt);
 
-/** Answers that object to the message itself, which would hold up those behind it. */
-const objections = [400, 413, 415, 422];
+/** Slack's error codes are shorter. */
+const maxErrorLength = 100;
 
-function failureOf(status: number, retryAfter: string | undefined): Failure | null {
-  if (status < 300) return null;
-  // It would take the secret header elsewhere.
-  if (status < 400) return { why: `HTTP ${status}, and redirects are not followed`, again: false };
-  return { why: `HTTP ${status}`, again: !objections.includes(status), afterMs: 1_000 * (Number(retryAfter) || 0) };
-}
-
-/** Of the answer only the head is read. */
-function post({ kind, url, headers }: HttpReceiver, message: Message, attempt: Attempt): Promise<Failure | null> {
+/** Only the head of the response is read, and the error code in the body of Slack's. */
+async function post(receiver: HttpReceiver, message: Message, attempt: Attempt): Promise<Failure | null> {
+  const { kind, url, headers } = receiver;
+  const target = new URL(url);
+  const isTls = target.protocol === 'https:';
+  const proxy = findProxy(target, attempt.env);
+  if (proxy?.url === null) return { why: `${proxy.variable} is not a valid http:// or https:// URL`, again: true };
+  const done = new AbortController();
+  const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, done.signal);
+  const route = proxy === null ? '' : ` through the proxy in ${proxy.variable}`;
   const body = bodies[kind](message);
   return new Promise((resolve) => {
-    const request = (url.startsWith('https:') ? requestHttps : requestHttp)(url, {
+    const request = (isTls ? requestHttps : requestHttp)(url, {
       method: 'POST',
-      agent: false,
+      agent,
       headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
     });
     let isHanded = false;
-    const silent = () => end({ why: `no answer within ${attempt.deadlineMs / 1_000} s`, again: !isHanded });
-    const timer = setTimeout(silent, attempt.deadlineMs);
+    let onTimeout = () => end({ why: `no answer within ${attempt.deadlineMs / 1_000} s${route}`, again: !isHanded });
+    const timer = setTimeout(() => onTimeout(), attempt.deadlineMs);
     function end(failure: Failure | null): void {
       clearTimeout(timer);
       request.destroy();
+      done.abort();
       resolve(failure);
     }
-    request.on('error', ({ code }: NodeJS.ErrnoException) => end({ why: code ?? 'no connection', again: true }));
-    request.on('response', (answer) => end(failureOf(answer.statusCode ?? 500, answer.headers['retry-after'])));
+    function onResponse(response: IncomingMessage): void {
+      const status = response.statusCode ?? 500;
+      const head = { status, retryAfter: response.headers['retry-after'], route: isTls ? '' : route };
+      let text = '';
+      const finish = (): void => end(classifyResponse(kind, { ...head, body: text }));
+      if (kind !== 'slack' || status < 400 || status >= 500) {
+        finish();
+        return;
+      }
+      onTimeout = finish;
+      response.on('close', finish).on('data', (chunk: Buffer) => {
+        text += chunk;
+        if (text.length > maxErrorLength) finish();
+      });
+    }
+    // The agent would replay a refused CONNECT as if it were the receiver's response.
+    request.on('proxyConnect', ({ statusCode = 200 }: { readonly statusCode?: number }) => {
+      if (statusCode === 200) return;
+      const hint = statusCode === 407 ? 'check the user and password in its URL' : 'check its rules, or set NO_PROXY';
+      end({ why: `the proxy in ${proxy?.variable} answered HTTP ${statusCode} (${hint})`, again: true });
+    });
+    request.on('error', ({ code = 'no connection' }: NodeJS.ErrnoException) => end({ why: code + route, again: true }));
+    request.on('response', onResponse);
     request.end(body.text, () => {
       if (request.destroyed) return;
       isHanded = true;

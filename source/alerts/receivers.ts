@@ -40,7 +40,7 @@ export async function receiverOf(
 }
 
 /** Node decodes user and password for each request, and throws where it can't. */
-function isDecodable(text: string): boolean {
+export function isDecodable(text: string): boolean {
   try {
     decodeURIComponent(text);
     return true;

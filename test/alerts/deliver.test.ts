@@ -80,6 +80,39 @@ test.each([307, 400])('HTTP %i is not followed, and holds up no other message', 
   expect([receiver.messages(), elsewhere.requests]).toEqual([messages, []]);
 });
 
+test.each([
+  [403, 'action_prohibited', 'action_prohibited'],
+  [404, 'channel_not_found', 'channel_not_found'],
+  [404, 'no_service\n', 'no_service'],
+  [410, 'channel_is_archived', 'channel_is_archived'],
+  [404, 's3cret', 'not found'],
+])("Slack's HTTP %i %j is reported with its cause and not retried", async (status, body, cause) => {
+  const receiver = await openReceiver((response) => response.writeHead(status).end(body));
+  const { keep, said, queued } = await outboxFor({ kind: 'slack', url: receiver.url, headers: {} });
+  keep([], messages);
+  await expect.poll(() => said).toEqual(messages.map(() => expect.stringContaining(cause)));
+  expect([receiver.requests.length, queued()]).toEqual([2, []]);
+  expect(said.join()).not.toContain('s3cret');
+});
+
+test.each([
+  ['slack', 429, true],
+  ['slack', 500, true],
+  ['teams', 404, false],
+  ['ntfy', 403, false],
+  ['webhook', 404, true],
+  ['webhook', 410, false],
+] as const)('%s answers HTTP %i; retried: %s', async (kind, status, again) => {
+  const { url } = await openReceiver((response) => response.writeHead(status).end());
+  expect(await deliver({ kind, url, headers: {} }, opened, attempt)).toMatchObject({ again });
+});
+
+test("the status counts even if the body of Slack's error never ends", async () => {
+  const { url } = await openReceiver((response) => response.writeHead(429).write('rate'));
+  const failure = await deliver({ kind: 'slack', url, headers: {} }, opened, { ...attempt, deadlineMs: 1_500 });
+  expect(failure).toMatchObject({ why: 'HTTP 429', again: true });
+});
+
 test('of an answer of 1 GB no more is taken than sockets hold', async () => {
   let megabytes = 0;
   const ended = Promise.withResolvers<unknown>();

@@ -1,0 +1,67 @@
+/** What a receiver's HTTP response means for a message. Its text is never quoted, because it may repeat the secret URL. */
+import type { Failure } from './deliver.ts';
+import type { HttpReceiver } from './receivers.ts';
+
+type Kind = HttpReceiver['kind'];
+
+/** The message itself is refused, or the address is gone for good (RFC 9110, 15.5). Retrying would hold up later messages. */
+const permanent = [400, 410, 413, 415, 422];
+/**
+ * From these services the following also need a person to act. A webhook or an ntfy server of one's own may answer 404 during a
+ * deployment. Slack: api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
+ */
+const permanentAt: Readonly<Record<Kind, readonly number[]>> = {
+  slack: [401, 403, 404],
+  teams: [401, 403, 404],
+  ntfy: [401, 403],
+  webhook: [],
+};
+
+const causes: Readonly<Record<number, string>> = {
+  401: 'unauthorized: check the credentials in the URL or header',
+  403: 'forbidden: check that the URL or header still has permission to post',
+  404: 'not found: check the URL',
+  407: 'the proxy requires authentication: add user and password to its URL',
+  410: 'gone: configure a new URL',
+};
+
+const createAnother = 'create a new incoming webhook';
+/** The whole body of Slack's error response is one such code (api.slack.com/messaging/webhooks, "Handling errors"). */
+const slackCauses: ReadonlyMap<string, string> = new Map([
+  ['action_prohibited', 'a Slack administrator has restricted this webhook; ask for permission to post'],
+  ['channel_is_archived', `the channel is archived; unarchive it or ${createAnother}`],
+  ['channel_not_found', `the channel does not exist; ${createAnother}`],
+  ['invalid_payload', 'Slack could not parse the message'],
+  ['invalid_token', `the webhook's token is invalid or revoked; ${createAnother}`],
+  ['no_active_hooks', `the webhook is disabled; enable it or ${createAnother}`],
+  ['no_service', `the webhook is disabled or removed; ${createAnother}`],
+  ['no_service_id', 'the URL is incomplete or invalid; check it'],
+  ['no_team', 'the workspace in the URL does not exist; check the URL'],
+  ['posting_to_general_channel_denied', 'the creator of the webhook may not post to this channel; choose another'],
+  ['team_disabled', `the workspace is disabled; ${createAnother}`],
+  ['user_not_found', `the user does not exist; ${createAnother}`],
+]);
+
+type Response = {
+  readonly status: number;
+  readonly retryAfter: string | undefined;
+  /** The beginning of the body, if it was read. */
+  readonly body: string;
+  /** Names the proxy if that may have written the response, as it can without TLS; otherwise empty. */
+  readonly route: string;
+};
+
+/** null: the message was accepted. */
+export function classifyResponse(kind: Kind, { status, retryAfter, body, route }: Response): Failure | null {
+  if (status < 300) return null;
+  // It would take the secret header elsewhere.
+  if (status < 400) return { why: `HTTP ${status}, and redirects are not followed`, again: false };
+  const code = body.trim();
+  const slackCause = kind === 'slack' ? slackCauses.get(code) : undefined;
+  if (slackCause !== undefined) return { why: `HTTP ${status} (${code}: ${slackCause})`, again: false };
+  return {
+    why: `HTTP ${status}${route}${status in causes ? ` (${causes[status]})` : ''}`,
+    again: !permanent.includes(status) && (route !== '' || !permanentAt[kind].includes(status)),
+    afterMs: 1_000 * (Number(retryAfter) || 0),
+  };
+}

@@ -1,0 +1,102 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer as createHttpsServer } from 'node:https';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { deliver } from '../../source/alerts/deliver.ts';
+import type { Message } from '../../source/alerts/message.ts';
+import { certificatesFor } from '../helpers/certificates.ts';
+import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
+import { cli, plainEnvironment } from '../helpers/pty.ts';
+import { stopped } from '../helpers/snapshots.ts';
+import { openReceiver } from './receiver.ts';
+import { messagesOf } from './story.ts';
+
+const [message] = messagesOf([6, stopped('redis3')]) as [Message];
+const folder = mkdtempSync(join(tmpdir(), 'paws-top-proxy-'));
+const certificates = certificatesFor();
+const patiently = { timeout: 60_000 };
+const log = (): string => readFileSync(join(folder, 'log'), 'utf8');
+let address: string;
+let tlsPort: number;
+let stop = (): void => {};
+
+beforeAll(async () => {
+  await ensureDebianPackages('tinyproxy-bin');
+  const port = await freePort();
+  [address, tlsPort] = [`127.0.0.1:${port}`, await freePort()];
+  const settings = `Listen 127.0.0.1\nPort ${port}\nBasicAuth ann hush\nConnectPort ${tlsPort}\nLogLevel Info\nLogFile "${folder}/log"\n`;
+  writeFileSync(join(folder, 'config'), settings);
+  const proxy = spawn('tinyproxy', ['-d', '-c', join(folder, 'config')], { stdio: 'ignore' });
+  stop = () => proxy.kill('SIGKILL');
+  await once(proxy, 'spawn');
+});
+afterAll(() => {
+  stop();
+  rmSync(folder, { recursive: true });
+});
+
+async function send(url: string, env: NodeJS.ProcessEnv, deadlineMs = 20_000) {
+  await expect.poll(log, patiently).toContain('Accepting connections');
+  return deliver({ kind: 'slack', url, headers: {} }, message, { env, deadlineMs, onHanded() {} });
+}
+
+test('an http receiver is reached through the proxy, unless NO_PROXY names it', async () => {
+  const { url, requests } = await openReceiver();
+  const env = { HTTP_PROXY: `ann:hush@${address}` };
+  expect([await send(url, env), await send(url, { ...env, NO_PROXY: 'localhost,127.0.0.0/8' })]).toEqual([null, null]);
+  expect(requests.map(({ headers }) => headers.via)).toEqual([expect.stringContaining('tinyproxy'), undefined]);
+  expect(requests[0]?.body).toBe(requests[1]?.body);
+});
+
+test('the built command sends an alert to an https receiver through a tunnel that hides the URL', async () => {
+  const bodies: string[] = [];
+  const tls = { cert: certificates['node.pem'], key: certificates['node.key'] };
+  const server = createHttpsServer(tls, async (request, response) =>
+    response.end(`${bodies.push(await text(request))}`),
+  );
+  await once(server.listen(tlsPort, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const url = `https://localhost:${tlsPort}/tunnelled`;
+  const proxied = { https_proxy: `http://ann:hush@${address}` };
+  expect(await send(url, proxied)).toMatchObject({ why: expect.stringContaining('UNABLE_TO_VERIFY_LEAF_SIGNATURE') });
+
+  writeFileSync(join(folder, 'ca.pem'), certificates['ca.pem'] ?? '');
+  writeFileSync(join(folder, 'stack.yaml'), `redis:\n  members: { cache: "127.0.0.1:${await freePort()}" }\n`);
+  const args = ['metrics', '--config', join(folder, 'stack.yaml'), '--notify', 'slack', '--listen', 'none'];
+  const variables = { PAWS_SLACK_URL: url, NODE_EXTRA_CA_CERTS: join(folder, 'ca.pem'), XDG_STATE_HOME: folder };
+  const env = plainEnvironment({ ...proxied, ...variables, no_proxy: '', NO_PROXY: '' });
+  const child = spawn(process.execPath, [cli, ...args], { env, stdio: 'ignore' });
+  onTestFinished(async () => void (child.kill('SIGKILL') && (await once(child, 'exit'))));
+  await expect.poll(() => bodies, patiently).toEqual([expect.stringContaining('cache')]);
+  expect(log().match(/Request .*CONNECT localhost/g)).toHaveLength(2);
+  expect(log()).not.toContain('tunnelled');
+});
+
+test("a proxy's refusal is not mistaken for Slack's, and the message waits", async () => {
+  const url = `https://127.0.0.1:${await freePort()}/s3cret`;
+  const failures = [
+    await send(url, { HTTPS_PROXY: `http://ann:hush@${address}` }),
+    await send(url, { HTTPS_PROXY: address }),
+    await send(url, { HTTPS_PROXY: `http://ann:hush@127.0.0.1:${await freePort()}` }),
+  ];
+  expect(failures).toMatchObject(
+    ['403', '407', 'ECONNREFUSED'].map((cause) => ({ again: true, why: expect.stringContaining(cause) })),
+  );
+  for (const failure of failures) expect(failure?.why).toContain('HTTPS_PROXY');
+  expect(JSON.stringify(failures)).not.toMatch(/hush|s3cret/);
+});
+
+test('a proxy that never answers is disconnected at the timeout, and the message waits', async () => {
+  const closed = Promise.withResolvers<unknown>();
+  const silent = createServer((socket) => socket.resume().on('close', closed.resolve)).listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  const env = { HTTPS_PROXY: `127.0.0.1:${(silent.address() as AddressInfo).port}` };
+  expect(await send(`https://127.0.0.1:${tlsPort}/`, env, 1_000)).toMatchObject({ again: true });
+  await closed.promise;
+});
