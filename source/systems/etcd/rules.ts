@@ -12,6 +12,8 @@ type Node = Present<Probed<EtcdClaim>>;
 
 /** A follower further behind needs a whole snapshot (etcd DefaultSnapshotCatchUpEntries). */
 const farBehind = 5000;
+/** The member id of a CORRUPT alarm when etcd cannot tell which member differs (server/etcdserver/corrupt.go). */
+const wholeCluster = '0';
 
 /** etcd's report and the reasons for its verdict; null when the stack has none. */
 export function assessEtcd(
@@ -126,8 +128,12 @@ function alarmReason(
   nodes: readonly Node[],
   roster: readonly EtcdPeer[] | null,
 ): Reason {
+  if (memberId === wholeCluster && alarm === 'CORRUPT') {
+    const advice = 'compare `etcdctl endpoint hashkv --cluster`, replace the member that differs, and disarm the alarm';
+    return because('down', null, `etcd members hold different data (CORRUPT alarm): ${advice}`);
+  }
   const node = nodes.find((member) => member.reading.value?.memberId === memberId) ?? null;
-  const name = nameOf(memberId, nodes, roster);
+  const name = memberId === wholeCluster ? 'etcd' : nameOf(memberId, nodes, roster);
   const say = (text: string) => because('down', node?.name ?? null, `${name} ${text}`);
   if (alarm === 'NOSPACE') {
     const size = node?.reading.value ? ` (${bytes(node.reading.value.dbBytes)})` : '';
@@ -243,7 +249,7 @@ function rows(
       lag: last === null || furthest === null ? null : Math.max(0, furthest - last.raftIndex),
       dbBytes: last?.dbBytes ?? null,
       alarms: (answered ? alarms : (last?.alarms ?? []))
-        .filter((raised) => raised.memberId === (last?.memberId ?? peer?.memberId))
+        .filter((raised) => [wholeCluster, last?.memberId ?? peer?.memberId].includes(raised.memberId))
         .map((raised) => raised.alarm),
       latencyMs: node.reading.tookMs,
     };

@@ -108,14 +108,17 @@ const alarmsOf = ({ snapshot }: Seen): readonly { readonly memberID: string; rea
   return [...unique.values()].map(({ memberId, alarm }) => ({ memberID: BigInt(`0x${memberId}`).toString(), alarm }));
 };
 
-async function disarmAll({ means, seen, say, signal }: Running): Promise<void> {
+async function disarmAll(
+  { means, seen, say, signal }: Running,
+  isMeant: (alarm: { readonly alarm: string }) => boolean = () => true,
+): Promise<void> {
   const now = means.seen() ?? seen;
   const [at = ''] = ordered(now);
-  for (const alarm of alarmsOf(now)) {
+  for (const alarm of alarmsOf(now).filter(isMeant)) {
     await callEtcd(means, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmDeadlineMs);
     say(`${alarm.alarm} taken back`);
   }
-  await means.until((after) => alarmsOf(after).length === 0, {
+  await means.until((after) => !alarmsOf(after).some(isMeant), {
     deadlineMs: 15_000,
     what: 'no alarm is raised',
     signal,
@@ -186,7 +189,7 @@ export const freeSpace: Action = {
     await callEtcd(means, at, '/v3/kv/compaction', { revision, physical: true }, defragmentDeadlineMs);
     say(`history up to revision ${revision} dropped`);
     const freed = await defragmentAll(running);
-    if (alarmsOf(means.seen() ?? seen).some(isSpace)) await disarmAll(running);
+    if (alarmsOf(means.seen() ?? seen).some(isSpace)) await disarmAll(running, isSpace);
     return `${bytes(freed)} freed`;
   },
 };

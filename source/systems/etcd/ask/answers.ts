@@ -27,11 +27,14 @@ export function parseStatus(body: unknown, subject = 'etcd'): EtcdClaim {
   };
 }
 
-/** Status errors hold every alarm of the cluster as `memberID:N alarm:NOSPACE ` (etcd v3rpc/maintenance.go, Status). */
+/**
+ * Status errors hold every alarm of the cluster as `memberID:N alarm:NOSPACE ` (etcd v3rpc/maintenance.go, Status). That is
+ * protobuf's text format, which omits an id of 0 and varies its spaces on purpose (protobuf-go, internal/encoding/text/encode.go).
+ */
 function alarmsOf(errors: readonly string[]): readonly EtcdAlarm[] {
   return errors.flatMap((text) => {
-    const [, memberId, alarm] = /^memberID:(\d+) alarm:(\w+)/.exec(text.trim()) ?? [];
-    return memberId === undefined || alarm === undefined ? [] : [{ memberId: hexId(memberId), alarm }];
+    const [, memberId = '0', alarm] = /^(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)/.exec(text.trim()) ?? [];
+    return alarm === undefined ? [] : [{ memberId: hexId(memberId), alarm }];
   });
 }
 

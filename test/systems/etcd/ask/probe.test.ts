@@ -50,6 +50,15 @@ test('an alarm comes with the member that raised it', () => {
   expect(parseRoster(members).some((peer) => peer.learner)).toBe(true);
 });
 
+test.each([
+  ['alarm:CORRUPT ', '0', 'CORRUPT'],
+  ['memberID:255  alarm:NOSPACE', 'ff', 'NOSPACE'],
+  ['memberID: 255 alarm: NOSPACE', 'ff', 'NOSPACE'],
+])('the alarm "%s" is read whatever protobuf omits or pads', (text, memberId, alarm) => {
+  const status = { ...read('healthy-leader').status, errors: ['etcdserver: no leader', text] };
+  expect(parseStatus(status).alarms).toEqual([{ memberId, alarm }]);
+});
+
 test('a learner says so, and tells of the alarm of another member too', () => {
   const { status } = read('learner');
   const claim = parseStatus(status);

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { disarm } from '../../../../source/systems/etcd/actions/space.ts';
+import { cluster } from '../../../actions/fake-means.ts';
+import { etcdService, lastingStack } from '../../../helpers/foreign-stack.ts';
+import { withMeans } from '../../../helpers/stack-means.ts';
+
+const project = 'etcd-alarms';
+const stack = lastingStack(project, {
+  'compose.yaml': `services:${etcdService}\n    ports: ["127.0.0.1::2379"]\n`,
+});
+
+test('a CORRUPT alarm without a member is reported, and can be disarmed', async () => {
+  await stack.told(({ etcd }) => etcd?.verdict === 'ok');
+  const address = (await stack.compose('port', 'etcd', '2379')).trim();
+  const body = JSON.stringify({ action: 'ACTIVATE', memberID: '0', alarm: 'CORRUPT' });
+  expect((await fetch(`http://${address}/v3/maintenance/alarm`, { method: 'POST', body })).status).toBe(200);
+
+  const { etcd, verdict } = await stack.told(({ etcd }) => etcd?.members[0]?.reading === 'ok');
+  expect(etcd).toMatchObject({ verdict: 'down', members: [{ alarms: ['CORRUPT'] }] });
+  expect(verdict.reasons).toMatchObject([{ level: 'down', text: expect.stringContaining('CORRUPT') }]);
+
+  await withMeans(async (means) => {
+    const seen = await means.until(({ report }) => report.etcd?.verdict === 'down', {
+      deadlineMs: 20_000,
+      what: 'down',
+    });
+    const given = { targets: [cluster('etcd')], input: '', seen, means };
+    await disarm.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });
+  }, project);
+  await stack.told(({ etcd }) => etcd?.verdict === 'ok');
+});
