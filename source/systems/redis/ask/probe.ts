@@ -8,6 +8,8 @@ import { type Command, explainRedis, openRedisClient, parseInfo } from './client
 import { parseCluster } from './cluster.ts';
 
 const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
+/** Valkey 8 says `server_mode` unless extended-redis-compatibility is on (src/server.c, genValkeyInfoString). */
+const clusterMode = /^(redis|server)_mode:cluster/m;
 
 /** Asks one Redis for its INFO. Redis answers INFO while it loads its data, too. */
 export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisClaim> {
@@ -28,7 +30,7 @@ export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisC
       }
       if (reply instanceof Error) throw reply;
       const claim = parseRedisInfo(String(reply), subject);
-      const isCluster = /^redis_mode:cluster/m.test(String(reply));
+      const isCluster = clusterMode.test(String(reply));
       const asksMore = claim.role === 'master' && claim.full === undefined && mayRefuse(String(reply));
       if (!isCluster && !asksMore) return claim;
       const replies = await client.send(isCluster ? [...refusalCommands, ['cluster', 'nodes']] : refusalCommands);
@@ -85,7 +87,7 @@ function fullBy(info: ReadonlyMap<string, string>): Pick<RedisClaim, 'full'> {
 
 /** Whether a master says something that makes it refuse writes in some configurations, so that asking further is worth it. */
 const mayRefuse = (info: string): boolean =>
-  /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:|redis_mode:cluster)/m.test(info);
+  /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:)/m.test(info) || clusterMode.test(info);
 
 const refusalCommands: readonly Command[] = [['ping'], ['config', 'get', 'min-replicas-to-write'], ['cluster', 'info']];
 
