@@ -124,6 +124,23 @@ test('a replica has its data anew when its Postgres is another one and streams',
   expect([result, looks]).toEqual(['patroni3 has a new copy of the data and streams', 3]);
 });
 
+test('a reinitialised replica is recognised without replication_state, which Patroni 3.0.2 lacks', async () => {
+  const old = having(
+    healthySnapshot(),
+    claiming('patroni', 'patroni3', () => ({ version: '3.0.2', state: 'running', replicationState: null })),
+  );
+  let started = 'before';
+  const patroni = await fakePatroni({
+    say: () => ({ postmaster_start_time: started, replication_state: undefined }),
+    onChange: () => {
+      started = 'after';
+      return { body: 'reinitialize started' };
+    },
+  });
+  const running = fakeMeans(old, patroni).running([service('patroni3')]);
+  expect(await named('patroni.reinitialise').run(running)).toBe('patroni3 has a new copy of the data and streams');
+});
+
 test('the leader is never reinitialised', () => {
   const { seen } = fakeMeans(healthySnapshot()).running([]);
   expect(named('patroni.reinitialise').unavailable(service('patroni2'), seen)).toBe('it leads: only a replica can');

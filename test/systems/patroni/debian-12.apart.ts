@@ -3,10 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
+import { memberTarget } from '../../../source/systems/kit/actions/targets.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { patroniReinitialise } from '../../../source/systems/patroni/actions/reinitialise.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildOther, must } from '../../helpers/other-image.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
+import { withMeans } from '../../helpers/stack-means.ts';
 import { within } from '../../helpers/within.ts';
 
 // Patroni 3.0.2 does not say its name, nor who streams. The same is told of it as of the newest.
@@ -74,6 +77,17 @@ test('it is ok, streams, and can lose one', async () => {
   expect(members.map(({ name, role, state }) => [name, role, state])).toEqual(
     ['db1', 'db2'].map((name) => (name === leader ? [name, 'leader', 'running'] : [name, 'replica', 'streaming'])),
   );
+});
+
+test('a reinitialised replica is seen to stream again', async () => {
+  const { leader } = await healthy();
+  const name = leader === 'db1' ? 'db2' : 'db1';
+  const result = await withMeans(async (means) => {
+    const seen = await means.until(({ report }) => report.verdict.level === 'ok', { deadlineMs: 30_000, what: 'ok' });
+    const given = { targets: [memberTarget('patroni', name, seen)], input: '', seen, means };
+    return patroniReinitialise.run({ ...given, choice: 'go', say: () => {}, signal: AbortSignal.timeout(90_000) });
+  }, project);
+  expect(result).toBe(`${name} has a new copy of the data and streams`);
 });
 
 test.each([

@@ -1,7 +1,7 @@
 import { untilWell } from '../../kit/actions/health.ts';
 import { memberTarget } from '../../kit/actions/targets.ts';
 import { previewOf } from '../../kit/preview.ts';
-import type { Action } from '../../kit/types.ts';
+import type { Action, Seen } from '../../kit/types.ts';
 import { until } from '../../kit/until.ts';
 import { patroniLeadership } from '../leadership.ts';
 import { changePatroni, patroniLiteral, patroniWay, readPatroni } from './rest.ts';
@@ -12,6 +12,11 @@ const sendDeadlineMs = 20_000;
 const copyDeadlineMs = 900_000;
 const path = '/reinitialize';
 const body = { force: true };
+
+/** Asks the report, because Patroni has `replication_state` only from 3.0.4 on (docs/releases.rst). */
+const isStreamingSince = (member: string, { snapshot, report }: Seen, since: number): boolean =>
+  (snapshot.patroni?.find(({ name }) => name === member)?.reading.at ?? 0) >= since &&
+  report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming';
 
 export const patroniReinitialise: Action = {
   id: 'patroni.reinitialise',
@@ -55,9 +60,12 @@ export const patroniReinitialise: Action = {
       signal.throwIfAborted(); // the copy goes on without us
       const now = await readPatroni(way, '/patroni');
       const fresh = (now.postmaster_start_time ?? null) !== null && now.postmaster_start_time !== before;
-      return fresh && now.replication_state === 'streaming' ? true : null;
+      return fresh ? true : null;
     };
-    await until(renewed, { everyMs: 500, deadlineMs: copyDeadlineMs, what: `${name} streams again` });
+    const what = `${name} streams again`;
+    await until(renewed, { everyMs: 500, deadlineMs: copyDeadlineMs, what });
+    const since = Date.now();
+    await means.until((now) => isStreamingSince(name, now, since), { deadlineMs: copyDeadlineMs, what, signal });
     say(`${name} streams again`);
     await untilWell(running, memberTarget('patroni', name, seen), Date.now());
     return `${name} has a new copy of the data and streams`;

@@ -1,6 +1,7 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Ailment, Check } from '../../kit/check.ts';
 import { claimsOf } from '../../kit/facts-seen.ts';
+import { isBefore } from '../../kit/version.ts';
 import type { PatroniFacts } from './examined.ts';
 
 /** What is wrong with the write-ahead log: who is on another one, and whether it is archived. */
@@ -33,7 +34,12 @@ function diverged(facts: DoctorFacts): readonly Ailment[] {
   const [leader] = leaders;
   if (leader === undefined || leaders.length > 1 || leader.timeline === null) return [];
   const { timeline } = leader;
-  const alike = (member: PatroniFacts) => member.streaming && (member.timeline ?? 0) <= timeline;
+  // Patroni before 3.0.4 does not say that it streams; the report takes that from the leader's streams.
+  const isStreaming = ({ member, streaming }: PatroniFacts): boolean =>
+    streaming ||
+    (claimsOf(facts, 'patroni').some((one) => one.member === member && isBefore(one.claim.version, '3.0.4')) &&
+      facts.seen?.report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming');
+  const alike = (member: PatroniFacts) => isStreaming(member) && (member.timeline ?? 0) <= timeline;
   const other = patroni.filter((member) => member !== leader && member.timeline !== null && !alike(member));
   return other
     .filter((member) => member.timeline !== timeline)
