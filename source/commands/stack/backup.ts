@@ -19,7 +19,8 @@ export async function backup(given: CommandMeans): Promise<number> {
   const path = pathOf(file);
   const { exists, obstacle } = await wayTo(path);
   if (obstacle !== null) throw new StackError('precondition', obstacle);
-  const signal = given.interrupted();
+  // A backup only reads, so --read-only allows it.
+  const signal = given.ended();
   if (exists && !flags.yes) {
     const confirm = askOn(process.stdin, process.stderr, signal);
     if (confirm === null) throw new StackError('usage', `${file} is there already; --yes replaces it`);
