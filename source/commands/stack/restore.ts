@@ -1,9 +1,11 @@
 import process from 'node:process';
 import { dumped } from '../../actions/operated.ts';
 import { StackError } from '../../base/errors.ts';
+import { inPlaceChoice } from '../../systems/kit/actions/operations.ts';
 import type { Given } from '../../systems/kit/types.ts';
 import type { CommandMeans } from '../command-means.ts';
 import { askOn } from '../drill/drill-confirm.ts';
+import { untilAborted } from '../until-aborted.ts';
 import { createProgress } from './progress.ts';
 import { withProject } from './with-project.ts';
 
@@ -18,8 +20,16 @@ export async function restore(given: CommandMeans): Promise<number> {
   const signal = given.interrupted();
   const confirm = askOn(process.stdin, process.stderr, signal);
   if (confirm === null && !flags.yes) throw new StackError('usage', 'without a terminal to ask, a restore needs --yes');
+  const { system, from, check, restore: createAction } = await dumped();
+  try {
+    await untilAborted(signal, () => check(file, signal));
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    stderr.write('interrupted: nothing was changed\n');
+    return 130;
+  }
+  const restoreAction = createAction(flags.inPlace);
   return withProject(given, signal, async (means) => {
-    const { system, from, restore: restoreAction } = await dumped();
     await from(means);
     const seen = means.seen();
     if (seen === null) throw new StackError('precondition', `there is no stack "${means.project}"`);
@@ -27,11 +37,18 @@ export async function restore(given: CommandMeans): Promise<number> {
     const about: Given = { targets: [target], input: file, seen, means };
     const obstacle = restoreAction.unavailable(target, seen);
     if (obstacle !== null) throw new StackError('precondition', `not now: ${obstacle}`);
-    const { effects, refused, choices } = await restoreAction.preview(about);
+    const { effects, refused, choices } = await untilAborted(signal, () => restoreAction.preview(about));
     if (refused !== null) throw new StackError('precondition', refused);
     await stdout.write(`${effects.join('\n')}\n`);
+    const isInPlace = choices.includes(inPlaceChoice);
+    if (isInPlace && flags.yes && !flags.inPlace) {
+      throw new StackError(
+        'precondition',
+        'nothing was changed: --yes alone does not drop the old data first; add --in-place',
+      );
+    }
     if (!flags.yes && confirm !== null) {
-      const typed = await confirm(`Type ${means.project} to do it: `);
+      const typed = await confirm(`Type ${means.project} to ${isInPlace ? inPlaceChoice.label : 'do it'}: `);
       if (typed.trim() !== means.project) {
         stderr.write('nothing was done\n');
         return signal.aborted ? 130 : 1;
@@ -40,7 +57,7 @@ export async function restore(given: CommandMeans): Promise<number> {
     const progress = createProgress({ output: stderr, env, color });
     progress.step('restore');
     try {
-      const choice = choices[0]?.id ?? '';
+      const choice = isInPlace ? inPlaceChoice.id : (choices[0]?.id ?? '');
       const result = await restoreAction.run({ ...about, choice, signal, say: progress.detail });
       progress.done(file);
       progress.close('done');

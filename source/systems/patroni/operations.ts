@@ -6,7 +6,7 @@ import { endSession } from './actions/end-session.ts';
 import { patroniModeActions } from './actions/mode.ts';
 import { patroniReinitialise } from './actions/reinitialise.ts';
 import { patroniRestartActions } from './actions/restart.ts';
-import { restoreAction } from './actions/restore.ts';
+import { checkRestorable, createRestoreAction, restoreAction } from './actions/restore.ts';
 import { patroniSwitch } from './actions/switch.ts';
 import { postgresConnections } from './connections.ts';
 import { patronictl, psql } from './console.ts';
@@ -35,7 +35,7 @@ export const operations: Operations = {
   leaving: patroniLeaving,
   needed: patroniNeeded,
   settled: streamsAsBefore,
-  dump: { from: dumpFrom, restore: restoreAction },
+  dump: { from: dumpFrom, check: checkRestorable, restore: createRestoreAction },
   console: psql,
   clusterConsole: patronictl,
   connections: postgresConnections,

@@ -81,5 +81,6 @@ export const patroni: System<Patroni> = {
     },
   },
   settle: async (undo: PatroniSettle, ways) => (await import('./actions/settle.ts')).settlePatroni(undo, ways),
+  undo: { restore: async () => (await import('./actions/restore-undo.ts')).undoRestore },
   drills: async () => (await import('./drills/drills.ts')).drills,
 };

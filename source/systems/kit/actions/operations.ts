@@ -1,7 +1,7 @@
 import { list } from '../../../base/format.ts';
 import type { Report } from '../../../stack/report.ts';
 import type { Strings } from '../connection-parts.ts';
-import type { Action, ActionMeans, Running, Seen } from '../types.ts';
+import type { Action, ActionMeans, Choice, Running, Seen } from '../types.ts';
 import type { SystemConsole } from './console.ts';
 import type { Leaving } from './leaving.ts';
 import type { Needs } from './needed.ts';
@@ -51,8 +51,14 @@ export type Dump = {
       how: { readonly signal: AbortSignal; readonly onBytes?: (size: number) => void },
     ) => Promise<string>;
   }>;
-  readonly restore: Action;
+  /** Reads a file before anything is connected. @throws StackError `precondition` unless it is a complete dump */
+  readonly check: (file: string, signal: AbortSignal) => Promise<unknown>;
+  /** With `inPlace`, the old data is dropped first even if there seems to be room for both copies. */
+  readonly restore: (inPlace: boolean) => Action;
 };
+
+/** The choice of a restore that drops the old data before it loads the new. */
+export const inPlaceChoice: Choice = { id: 'in-place', label: 'drop the old data, then restore' };
 
 /** Who leads, who could, and how it is handed over in good order. */
 export type Leadership = {

@@ -29,11 +29,6 @@ code=$?
 kill $watch
 exit $code`;
 
-export type Dumped = DumpFacts & {
-  /** Of SQL, before it was compressed. */
-  readonly bytes: number;
-};
-
 type Dump = {
   readonly means: ActionMeans;
   readonly leader: PostgresLeader;
@@ -47,7 +42,7 @@ type Dump = {
  * Everything that the leader has, as pg_dumpall writes it, into a file that is whole or not there; compressed where its name
  * ends in `.gz`. @throws StackError: what went wrong, and that nothing was kept
  */
-export async function dumpLeader({ means, leader, path, signal, onBytes }: Dump): Promise<Dumped> {
+export async function dumpLeader({ means, leader, path, signal, onBytes }: Dump): Promise<DumpFacts> {
   return writeWhole(path, async (file) => {
     const process = await besideLeader(means, leader, untilAlone, dumpArgv);
     const dump = readDump();
@@ -81,7 +76,7 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: Dump)
     if (!facts.complete) throw await cutShort(means, leader, 'ended before the end of the dump');
     const now = await leadsNow(means);
     if (now !== leader.member) throw moved(leader, now);
-    return { ...facts, bytes };
+    return facts;
   });
 }
 

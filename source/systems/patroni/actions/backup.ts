@@ -1,18 +1,19 @@
 import { basename } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
-import { bytes, list } from '../../../base/format.ts';
+import { bytes, list, plain } from '../../../base/format.ts';
 import type { Dump } from '../../kit/actions/operations.ts';
 import { leaveIt, leftAlone, previewOf, refusal } from '../../kit/preview.ts';
 import type { Action, Choice, Seen } from '../../kit/types.ts';
 import { pathOf, wayTo } from '../../kit/whole-file.ts';
-import { type Dumped, dumpArgv, dumpLeader } from './backup-dump.ts';
+import { dumpArgv, dumpLeader } from './backup-dump.ts';
+import type { DumpFacts } from './dump-facts.ts';
 import { postgresLeader } from './postgres-leader.ts';
 
 const replace: Choice = { id: 'replace', label: 'replace it' };
 
 /** What was written, in a sentence. */
-const dumpedText = (path: string, { databases, bytes: size }: Dumped, member: string): string =>
-  `${basename(path)}: ${list(databases.filter((name) => name !== 'template1'))}, ${bytes(size)} of SQL, from ${member}`;
+const dumpedText = (path: string, { databases, bytes: size }: DumpFacts, member: string): string =>
+  `${basename(path)}: ${list(databases.map(({ name }) => plain(name)).filter((name) => name !== 'template1'))}, ${bytes(size)} of SQL, from ${member}`;
 
 /** Why a backup or restore is not to be had by what is seen; null: it is. */
 export function noLeader({ report }: Seen): string | null {

@@ -1,68 +1,104 @@
-/** A piece of a dump: a line of SQL without its newline, or rows of a table as they are. Text is latin1, so no byte is lost. */
+import { StackError } from '../../../base/errors.ts';
+
+/**
+ * A piece of a dump: a line of SQL without its newline, or table rows as they are. A newline between quotes does not end a
+ * line, so the text of a function body is never mistaken for a statement. Text is latin1, so no byte is lost.
+ */
 export type DumpPiece =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'rows'; readonly bytes: Buffer };
 
+/** A line is held in memory; rows are streamed and have no limit. */
+export const maxLineBytes = 16 * 1024 * 1024;
+const maxQuotedNewlines = 200_000;
+
 const newline = 10;
 const rowsEnd = Buffer.from('\n\\.\n');
 
-/**
- * Takes what pg_dumpall wrote apart, chunk by chunk. Rows (between `COPY … FROM stdin;` and `\.`) are told apart, since
- * anything may stand there; only behind pg_dump's own comment does a COPY begin them, not in the body of a function.
- */
+/** The message continues a sentence that begins with the file's name. */
+export const invalidDump = (why: string): StackError => new StackError('garbage', why);
+
+/** Splits the output of pg_dumpall, chunk by chunk. @throws StackError `garbage` for content that pg_dumpall never writes */
 export function dumpPieces() {
   let pending: Buffer = Buffer.alloc(0);
   let inRows = false;
   /** What is pending begins within a row. */
   let midRow = false;
-  /** Lines since the comment that announces rows. */
-  let sinceComment = Number.POSITIVE_INFINITY;
+  /** The current line: the parts scanned for quotes, the rest, and the delimiter that closes the open quote. */
+  let [scanned, unscanned] = ['', ''];
+  let quote: string | null = null;
+  let quotedNewlines = 0;
 
   /** As many as are known to be rows: all but what might be the beginning of their end. */
   function takeRows(): Buffer {
     const atOnce = !midRow && pending.subarray(0, 3).equals(rowsEnd.subarray(1));
     const end = atOnce ? 0 : pending.indexOf(rowsEnd) + 1;
     inRows = !atOnce && end === 0;
-    const bytes = pending.subarray(0, inRows ? Math.max(0, pending.length - rowsEnd.length) : end);
+    const length = inRows ? Math.max(0, pending.length - rowsEnd.length) : end + rowsEnd.length - 1;
+    const bytes = pending.subarray(0, length);
     pending = pending.subarray(bytes.length);
     if (bytes.length > 0) midRow = inRows && bytes.at(-1) !== newline;
     return bytes;
   }
 
-  function* take(): Generator<DumpPiece> {
+  /** null: the line continues in the next chunk. */
+  function takeLine(): string | null {
     for (;;) {
-      if (inRows) {
-        const bytes = takeRows();
-        if (bytes.length > 0) yield { kind: 'rows', bytes };
-        if (inRows) return;
-      }
       const end = pending.indexOf(newline);
-      if (end < 0) return;
-      const text = pending.toString('latin1', 0, end);
-      pending = pending.subarray(end + 1);
-      sinceComment = /^-- Data for Name: .*; Type: TABLE DATA;/.test(text) ? 0 : sinceComment + 1;
-      yield { kind: 'line', text };
-      inRows = sinceComment <= 4 && /^COPY .* FROM stdin;$/.test(text);
+      unscanned += pending.toString('latin1', 0, end < 0 ? pending.length : end);
+      pending = pending.subarray(end < 0 ? pending.length : end + 1);
+      if (scanned.length + unscanned.length > maxLineBytes || quotedNewlines > maxQuotedNewlines) {
+        throw invalidDump(`has a statement longer than ${maxLineBytes / 1024 / 1024} MB or ${maxQuotedNewlines} lines`);
+      }
+      if (end < 0) return null;
+      // The arguments of a psql command are not SQL.
+      if (quote !== null || !unscanned.startsWith('\\')) quote = openQuoteAfter(unscanned, quote);
+      const text = scanned + unscanned;
+      [scanned, unscanned] = [quote === null ? '' : `${text}\n`, ''];
+      quotedNewlines = quote === null ? 0 : quotedNewlines + 1;
+      if (quote === null) return text;
     }
   }
 
   return {
     *push(chunk: Buffer): Generator<DumpPiece> {
+      // PostgreSQL's text types cannot hold a zero byte, and bytea is written in hex.
+      if (chunk.includes(0)) throw invalidDump('contains zero bytes, so it is damaged or not a dump of pg_dumpall');
       pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
-      yield* take();
+      for (;;) {
+        if (inRows) {
+          const bytes = takeRows();
+          if (bytes.length > 0) yield { kind: 'rows', bytes };
+          if (inRows) return;
+        }
+        const text = takeLine();
+        if (text === null) return;
+        yield { kind: 'line', text };
+        inRows = text.startsWith('COPY ') && text.endsWith(' FROM stdin;');
+      }
     },
-    /** What stands behind the last newline. */
-    *end(): Generator<DumpPiece> {
-      if (pending.length > 0) yield { kind: 'rows', bytes: pending };
-    },
+    /** Whether the input so far ends outside rows and quotes. */
+    isBalanced: (): boolean => !inRows && quote === null,
   };
 }
 
-/** An identifier as it stands in SQL: `paws`, `"Paws app"`. */
-export const identifier = String.raw`"(?:[^"]|"")+"|[^\s";]+`;
+/** The tag of a dollar quote cannot follow a letter: `a$b$` is an identifier (PostgreSQL manual, Lexical Structure). */
+const token = /['"\\]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]{0,200})?\$/g;
 
-/** The name that an identifier in a dump stands for. */
-export function nameOf(word: string): string {
-  const text = Buffer.from(word, 'latin1').toString('utf8');
-  return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
+/** pg_dump doubles a quote within quotes and never escapes it with a backslash (string_utils.c, appendStringLiteral). */
+function openQuoteAfter(text: string, openBefore: string | null): string | null {
+  let open = openBefore;
+  for (let at = 0; at < text.length; ) {
+    if (open !== null) {
+      const end = text.indexOf(open, at);
+      if (end < 0) return open;
+      at = end + open.length;
+    }
+    token.lastIndex = at;
+    open = token.exec(text)?.[0] ?? null;
+    if (open === null || open === '--') return null;
+    if (open === '\\') throw invalidDump('has a backslash outside quotes, which pg_dumpall does not write');
+    at = token.lastIndex;
+  }
+  return open;
 }

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { StackError } from '../../../base/errors.ts';
 import { plain } from '../../../base/format.ts';
+import type { Access, ContainerDetails } from '../../../engine/types.ts';
 import type { ActionMeans } from '../../kit/types.ts';
 import { postgresEnv } from '../console.ts';
 
@@ -15,7 +15,6 @@ export type PostgresLeader = {
   readonly roles: readonly string[];
 };
 
-const askDeadlineMs = 10_000;
 const leaderDeadlineMs = 10_000;
 /** Of stderr, so much from its end is kept. */
 const keptStderr = 8_192;
@@ -39,20 +38,26 @@ export async function postgresLeader(means: ActionMeans): Promise<PostgresLeader
     throw new StackError('precondition', 'no Patroni member leads now; try again when one does');
   }
   const [access, containers] = await Promise.all([means.access(), means.containers()]);
-  const way = access.find(({ member }) => member.system === 'patroni' && member.name === patroni.leader);
-  const details = containers.find(({ container }) => container.name === way?.member.container);
-  if (way === undefined || details === undefined) {
-    throw new StackError('precondition', `${patroni.leader} leads, but its container is not here`);
-  }
-  const { PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME } = details.env;
-  const env = postgresEnv(way, details);
-  const roles = [env.PGUSER, PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME];
-  return {
-    member: patroni.leader,
-    containerId: details.container.id,
-    env,
-    roles: roles.filter((role) => role !== undefined),
-  };
+  const { leader } = patroni;
+  const found = postgresMembers(access, containers).find(({ member }) => member === leader);
+  if (found === undefined) throw new StackError('precondition', `${leader} leads, but its container is not here`);
+  return found;
+}
+
+/** Every Patroni member that has a container, whatever its role. */
+export function postgresMembers(
+  access: readonly Access[],
+  containers: readonly ContainerDetails[],
+): readonly PostgresLeader[] {
+  return access.flatMap((way) => {
+    const details = containers.find(({ container }) => container.name === way.member.container);
+    if (way.member.system !== 'patroni' || details === undefined) return [];
+    const { PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME } = details.env;
+    const env = postgresEnv(way, details);
+    const roles = [env.PGUSER, PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME];
+    const member = way.member.name;
+    return [{ member, containerId: details.container.id, env, roles: roles.filter((role) => role !== undefined) }];
+  });
 }
 
 /** Where images keep Postgres's programs when they are not on the path. */
@@ -71,7 +76,7 @@ export type LeaderProcess = {
 
 /** A shell script beside the leading Postgres, `argv` its arguments. No secret is in its command line. */
 export async function besideLeader(
-  { engine }: ActionMeans,
+  { engine }: Pick<ActionMeans, 'engine'>,
   { containerId, env }: PostgresLeader,
   script: string,
   argv: readonly string[],
@@ -89,25 +94,6 @@ export async function besideLeader(
     },
   });
   return { stdio, said: () => stderr, exitCode: () => exitCode };
-}
-
-/** What psql prints for a query, unaligned. @throws StackError */
-export async function askLeader(means: ActionMeans, leader: PostgresLeader, query: string): Promise<string> {
-  const process = await besideLeader(means, leader, 'exec psql "$@"', ['-XAtqw', '-d', 'postgres', '-c', query]);
-  const late = setTimeout(() => process.stdio.destroy(new Error('late')), askDeadlineMs);
-  try {
-    process.stdio.end();
-    const answer = await text(process.stdio);
-    if (process.exitCode() === 0) return answer.trim();
-    throw new StackError('rejected', `psql on ${leader.member}: ${lastLine(process.said())}`);
-  } catch (error) {
-    if (error instanceof StackError) throw error;
-    throw new StackError('timeout', `psql on ${leader.member} did not answer within ${askDeadlineMs / 1_000} s`, {
-      cause: error,
-    });
-  } finally {
-    clearTimeout(late);
-  }
 }
 
 /** The last thing that a program complained of, harmless to a terminal. */

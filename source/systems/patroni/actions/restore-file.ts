@@ -1,49 +1,67 @@
 import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
 import { type DumpFacts, readDump } from './dump-facts.ts';
 
-/** The text of a dump, also of a compressed one, whatever its name is. @throws StackError `precondition` */
-export async function openDump(path: string): Promise<Readable> {
+/** The text of a dump, also of a compressed one, whatever its name is. */
+async function openDump(path: string): Promise<Readable> {
   const head = Buffer.alloc(2);
-  try {
-    const file = await open(path);
-    await file.read(head, 0, 2, 0).finally(() => file.close());
-  } catch (error) {
-    throw new StackError('precondition', `${path} can't be read`, { cause: error });
-  }
+  const handle = await open(path);
+  await handle.read(head, 0, 2, 0).finally(() => handle.close());
   const file = createReadStream(path);
   if (head.readUInt16BE() !== 0x1f8b) return file;
-  const gunzip = createGunzip();
+  const gunzip = createGunzip({ chunkSize: 65_536 });
   file.on('error', (error) => gunzip.destroy(error));
   gunzip.once('close', () => file.destroy());
   return file.pipe(gunzip);
 }
 
-/** Reads it from end to end. @throws StackError `precondition` where it can't be, or is cut short */
-export async function dumpFacts(path: string): Promise<DumpFacts> {
-  const dump = readDump();
-  try {
-    for await (const chunk of (await openDump(path)) as AsyncIterable<Buffer>) dump.push(chunk);
-  } catch (error) {
-    if (error instanceof StackError) throw error;
-    throw new StackError('precondition', `${path} can't be read to its end`, { cause: error });
+/** Changes when the file does. @throws StackError `precondition` */
+export async function fileVersion(path: string): Promise<string> {
+  const file = await stat(path).catch((error: unknown) => {
+    throw new StackError('precondition', `${path} can't be read`, { cause: error });
+  });
+  if (!file.isFile()) {
+    throw new StackError(
+      'precondition',
+      `${path} is not a regular file; a backup is checked first, so it is read twice`,
+    );
   }
-  return dump.facts();
+  return [path, file.ino, file.size, file.mtimeMs].join();
 }
 
-/** Why a file is none to restore from, a sentence; null: it is one. `server`: its version as Postgres counts. */
-export function unfit(path: string, dump: DumpFacts, server: number): string | null {
-  if (dump.savedAs !== null) {
-    return `${path} was saved ${dump.savedAs}, which changes the data: have pg_dumpall write it itself (--file)`;
+export type CheckedDump = DumpFacts & { readonly path: string; readonly fileVersion: string };
+
+/** The preview and the restore ask about the same file, which may be large. */
+let lastChecked: CheckedDump | null = null;
+
+/** Reads a dump to its end, or to its first problem. @throws StackError `precondition` if it cannot be read, or is interrupted */
+export async function checkDump(path: string, signal?: AbortSignal): Promise<CheckedDump> {
+  const version = await fileVersion(path);
+  if (lastChecked?.fileVersion === version) return lastChecked;
+  const dump = readDump();
+  for await (const chunk of chunksOf(path)) {
+    if (signal?.aborted) throw new StackError('precondition', 'interrupted: nothing was changed');
+    if (!dump.push(chunk)) break;
   }
-  if (!dump.isDump) return `${path} is no dump of pg_dumpall`;
-  if (!dump.complete) return `${path} is cut short: its last line is missing`;
-  if (dump.cleans) return `${path} was made with --clean, which drops databases that are in use; make it without`;
-  if (server < 130_000)
-    return 'the server is older than PostgreSQL 13, which restoring while others are connected takes';
+  lastChecked = { ...dump.facts(), path, fileVersion: version };
+  return lastChecked;
+}
+
+/** @throws StackError `precondition` */
+export async function* chunksOf(path: string): AsyncGenerator<Buffer> {
+  try {
+    yield* (await openDump(path)) as AsyncIterable<Buffer>;
+  } catch (error) {
+    throw new StackError('precondition', `${path} can't be read to its end`, { cause: error });
+  }
+}
+
+/** Why a server cannot take this dump, a sentence; null: it can. `server`: its version as Postgres counts. */
+export function versionProblem(path: string, dump: Pick<DumpFacts, 'version'>, server: number): string | null {
+  if (server < 130_000) return 'restore requires PostgreSQL 13 or newer';
   const major = Number.parseInt(dump.version ?? '0', 10);
   if (major > Math.floor(server / 10_000)) {
     return `${path} is from PostgreSQL ${dump.version}, newer than the server here (${Math.floor(server / 10_000)})`;

@@ -1,92 +1,146 @@
-import { once } from 'node:events';
-import { StackError } from '../../../base/errors.ts';
+import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError, toProblem } from '../../../base/errors.ts';
+import { bytes, plain } from '../../../base/format.ts';
 import type { ActionMeans } from '../../kit/types.ts';
-import { besideLeader, lastLine, type PostgresLeader } from './postgres-leader.ts';
-import { restorable, type ServerFacts } from './restore-edit.ts';
-import { openDump } from './restore-file.ts';
+import { removeLeftovers } from './restore-cleanup.ts';
+import { dumpEditor } from './restore-edit.ts';
+import { type CheckedDump, chunksOf, fileVersion } from './restore-file.ts';
+import { newRunId, restoreNames } from './restore-names.ts';
+import { runPsql, type Server } from './restore-psql.ts';
+import { freeBytes, reserveBytes, serverFacts } from './restore-server.ts';
+import { evictScript, finishScript, prepareScript, type RestorePlan, swapScript } from './restore-sql.ts';
+import { incompleteDatabases, incompleteMessage, restoreUndoStep } from './restore-undo.ts';
 
-export const restoreArgv = [
-  ...['psql', '--no-psqlrc', '--quiet', '--no-password', '--set=ON_ERROR_STOP=1', '--set=VERBOSITY=terse'],
-  ...['--output=/dev/null', '--dbname=postgres', '--file=-'],
-] as const;
-
-/** Statements with hashes of passwords stay out of the server's log, whatever becomes of them. */
-const options = [
-  ...['log_min_error_statement=panic', 'log_statement=none', 'log_min_duration_statement=-1'],
-  ...['log_duration=off', 'client_min_messages=warning'],
-]
-  .map((setting) => `-c ${setting}`)
-  .join(' ');
-
-/** psql takes nothing more for so long: an index of a large table may be made, but not for longer. */
-const busyMs = 600_000;
+/** psql reads nothing while it builds an index of a large table. */
+const loadTimeoutMs = 3_600_000;
+/** The watchdog must not undo a long restore while it runs. */
+const maxMs = 7 * 24 * 3_600_000;
+const spaceCheckMs = 1_000;
+const swapAttempts = 3;
 
 type Restore = {
-  readonly means: ActionMeans;
-  readonly leader: PostgresLeader;
-  readonly server: ServerFacts;
-  readonly path: string;
+  readonly keep: ActionMeans['keep'];
+  readonly server: Server;
+  readonly systemId: string;
+  readonly dump: CheckedDump;
+  readonly inPlace: boolean;
   readonly signal: AbortSignal;
-  readonly onDatabase: (name: string) => void;
+  readonly say: (text: string) => void;
 };
 
 /**
- * Has psql on the leader run a dump, and resolves when it has run all of it; it stops at the first error. @throws StackError
- * what went wrong, and what is half there
+ * Loads a dump into new databases and swaps them with the old ones in one transaction. In place, the swap comes first and the old
+ * databases are dropped before the load. @throws StackError that says what failed and which data the server has now
  */
-export async function restoreDump({ means, leader, server, path, signal, onDatabase }: Restore): Promise<void> {
-  let begun = false;
-  const edit = restorable(server, (name) => {
-    begun = true;
-    onDatabase(name);
-  });
-  const dump = await openDump(path);
-  const process = await besideLeader(means, leader, 'exec "$@"', restoreArgv, { PGOPTIONS: options });
-  const { stdio } = process;
-  const ended = new AbortController();
-  stdio.resume().once('close', () => ended.abort()); // it says nothing but on stderr
-  stdio.once('end', () => ended.abort());
-  stdio.on('error', () => {}); // told by its exit code, or by its lack
-  const stuck = new AbortController();
-  const timer = setTimeout(() => stuck.abort(), busyMs);
-  const patience = { signal: AbortSignal.any([signal, ended.signal, stuck.signal]) };
-
-  async function feed(pieces: Iterable<Buffer>): Promise<boolean> {
-    for (const piece of pieces) {
-      if (ended.signal.aborted) return false;
-      if (!stdio.write(piece)) await once(stdio, 'drain', patience);
-      timer.refresh();
-    }
-    return true;
-  }
+export async function restoreDump(restore: Restore): Promise<void> {
+  const { keep, server, dump, inPlace, signal, say } = restore;
+  const runId = newRunId();
+  const { run } = restoreNames(runId);
+  const file = plain(basename(dump.path));
+  const what = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
+  const release = await keep(what, [restoreUndoStep(runId, restore.systemId)], { maxMs });
+  let stage: 'loading' | 'swapping' | 'swapped' = 'loading';
   try {
-    for await (const chunk of dump as AsyncIterable<Buffer>) {
-      signal.throwIfAborted();
-      if (!(await feed(edit.push(chunk)))) break;
+    await removeLeftovers(server);
+    const plan: RestorePlan = { runId, dump, inPlace, server: await serverFacts(server, signal) };
+    const session = { applicationName: run, signal };
+    await runPsql(server, `CREATE ROLE ${run}; CREATE DATABASE ${run} TEMPLATE template0 CONNECTION LIMIT 0;`, session);
+    await runPsql(server, prepareScript(plan), { ...session, database: run });
+    if (!inPlace) await load(restore, plan);
+    if (signal.aborted) throw new StackError('precondition', 'interrupted');
+    say('swapping the databases');
+    stage = 'swapping';
+    await swap(server, plan);
+    stage = 'swapped';
+    say('removing the old databases');
+    await removeLeftovers(server, runId);
+    if (inPlace) {
+      await load(restore, plan);
+      await runPsql(server, finishScript(plan));
     }
-    await feed(edit.end());
-    stdio.end();
-    await fired(patience.signal);
-    if (!ended.signal.aborted) throw patience.signal.reason;
   } catch (error) {
-    if (signal.aborted) throw new StackError('precondition', `interrupted: ${half(begun)}`, { cause: error });
-    if (!ended.signal.aborted)
-      throw new StackError('closed', `the restore was cut short: ${half(begun)}`, { cause: error });
-  } finally {
-    clearTimeout(timer);
-    dump.destroy();
-    stdio.destroy();
+    const { state, left } = await recover(restore, runId, stage);
+    await release({ left });
+    if (!(error instanceof StackError)) throw error;
+    throw new StackError(error.kind, `${error.message}; ${state}`, { cause: error.cause });
   }
-  if (process.exitCode() === 0) return;
-  const said = lastLine(process.said()).replace(/^psql:\S*?:(\d+): /, 'line $1: ');
-  throw new StackError('rejected', `psql on ${leader.member}: ${said}; ${half(begun)}`);
+  await release();
 }
 
-const fired = (signal: AbortSignal): Promise<void> =>
-  new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener('abort', () => resolve());
-  });
+/** Cleans up after a failure. Resolves with which data the server has, and whether the journal entry must stay. */
+async function recover({ server, inPlace }: Restore, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
+  const states = {
+    loading: 'the old data is unchanged',
+    swapping: `it is not known whether the old ${inPlace ? 'data was dropped' : 'or the new data is in place'}`,
+    swapped: inPlace
+      ? 'the old data is gone and the restore is incomplete; run restore again'
+      : 'the new data is in place',
+  };
+  try {
+    const reached = await removeLeftovers(server, runId);
+    const incomplete = inPlace ? await incompleteDatabases(server, runId) : [];
+    if (incomplete.length > 0) return { state: incompleteMessage(incomplete), left: true };
+    // The answer to a commit may have been lost.
+    const known = stage !== 'swapping' || reached === null ? stage : reached === 'swapped' ? reached : 'loading';
+    return { state: states[known], left: false };
+  } catch (error) {
+    const why = toProblem(error).message;
+    return { state: `${states[stage]}; temporary databases may remain (${why}): run paws-top heal`, left: true };
+  }
+}
 
-const half = (begun: boolean): string =>
-  begun ? 'the database that it had come to is half there: restore again' : 'no database was touched yet';
+async function load({ server, dump, inPlace, signal, say }: Restore, { runId }: RestorePlan): Promise<void> {
+  const { run, staged } = restoreNames(runId);
+  const editor = dumpEditor(new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)])));
+  async function* edited(): AsyncGenerator<Buffer> {
+    yield Buffer.from('\\o /dev/null \\\\ '); // on the first line, to keep the line numbers
+    for await (const chunk of chunksOf(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
+  }
+  say(inPlace ? 'loading the backup' : 'loading the backup beside the old data');
+  const stop = new AbortController();
+  const stopped = AbortSignal.any([signal, stop.signal]);
+  void stopBeforeDiskIsFull(server, inPlace, stop);
+  // Under another name, an in-place load is not ended by `heal`, which could not give the old data back.
+  const session = inPlace ? {} : { applicationName: run, database: run };
+  await runPsql(server, edited(), { ...session, signal: stopped, timeoutMs: loadTimeoutMs }).finally(() =>
+    stop.abort(),
+  );
+  if ((await fileVersion(dump.path)) !== dump.fileVersion) {
+    throw new StackError('precondition', 'the file changed during the restore');
+  }
+}
+
+/** The space that a dump needs is only estimated. In place there is no old data to return to, so the load goes on for longer. */
+async function stopBeforeDiskIsFull(server: Server, inPlace: boolean, stop: AbortController): Promise<void> {
+  while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
+    const free = await freeBytes(server);
+    if (free === null || free >= (inPlace ? reserveBytes / 2 : reserveBytes)) continue;
+    const advice = inPlace ? 'free some' : 'free some, or restore with --in-place';
+    const why = `stopped with ${bytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
+    stop.abort(new StackError('precondition', why));
+  }
+}
+
+/** Not interruptible: it is short, and its outcome should be known. */
+async function swap(server: Server, plan: RestorePlan): Promise<void> {
+  const { run } = restoreNames(plan.runId);
+  const session = { applicationName: run, database: run };
+  const done = new AbortController();
+  // If this fails, the swap fails too, or had no session to end.
+  const evicting = runPsql(server, evictScript(plan), { ...session, signal: done.signal }).catch(() => {});
+  try {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await runPsql(server, swapScript(plan), session);
+        return;
+      } catch (error) {
+        // A session may take longer to end than the rename waits.
+        if (attempt === swapAttempts || toProblem(error).kind !== 'rejected') throw error;
+      }
+    }
+  } finally {
+    done.abort();
+    await evicting;
+  }
+}

@@ -1,34 +1,85 @@
 import { basename } from 'node:path';
-import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
+import { StackError, toProblem } from '../../../base/errors.ts';
+import { bytes, list, plain } from '../../../base/format.ts';
 import { untilSettled } from '../../kit/actions/health.ts';
-import { previewOf, refusal } from '../../kit/preview.ts';
+import { inPlaceChoice } from '../../kit/actions/operations.ts';
+import { leaveIt, leftAlone, previewOf, refusal } from '../../kit/preview.ts';
 import type { Action, ActionMeans } from '../../kit/types.ts';
 import { pathOf } from '../../kit/whole-file.ts';
 import { streamsAsBefore } from '../leadership.ts';
 import { noLeader } from './backup.ts';
-import { askLeader, type PostgresLeader, postgresLeader } from './postgres-leader.ts';
-import type { ServerFacts } from './restore-edit.ts';
-import { dumpFacts, unfit } from './restore-file.ts';
-import { restoreArgv, restoreDump } from './restore-run.ts';
+import { postgresLeader, postgresMembers } from './postgres-leader.ts';
+import { type CheckedDump, checkDump, versionProblem } from './restore-file.ts';
+import { restoreArgv } from './restore-psql.ts';
+import { restoreDump } from './restore-run.ts';
+import { freeBytes, requiredBytes, type ServerFacts, serverFacts } from './restore-server.ts';
 
-const factsQuery = `select json_build_object(
-  'version', current_setting('server_version_num')::int,
-  'databases', (select json_agg(datname) from pg_database where datallowconn),
-  'roles', (select json_agg(rolname) from pg_roles),
-  'ownRoles', (select json_agg(rolname) from pg_roles where rolsuper or rolreplication),
-  'tablespaces', (select json_agg(spcname) from pg_tablespace))`;
+/** Names for a message: those of the first list that are not in the second. */
+const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
+  names.filter((name) => !others.includes(name) && name !== 'template1').map(plain);
 
-async function serverFacts(means: ActionMeans, leader: PostgresLeader): Promise<ServerFacts> {
-  const facts = JSON.parse(await askLeader(means, leader, factsQuery)) as ServerFacts;
-  return { ...facts, ownRoles: [...new Set([...facts.ownRoles, ...leader.roles])] };
+const databasesOf = (dump: CheckedDump): readonly string[] => dump.databases.map(({ name }) => name);
+
+/** `sub1 in shop`, for those in a database that the dump replaces. */
+const affected = (objects: ServerFacts['subscriptions'], dump: CheckedDump): readonly string[] =>
+  objects
+    .filter(({ database }) => databasesOf(dump).includes(database))
+    .map(({ name, database }) => plain(`${name} in ${database}`));
+
+/** Reads the file and the server; `obstacle` says why the file cannot be restored there. @throws StackError */
+async function examine(means: ActionMeans, dump: CheckedDump, signal?: AbortSignal) {
+  const server = { engine: means.engine, leader: await postgresLeader(means) };
+  const facts = await serverFacts(server, signal);
+  const prepared = affected(facts.preparedTransactions, dump);
+  const blocked = `prepared transactions keep a database from being replaced: ${list(prepared)}; commit or roll them back first`;
+  const obstacle = versionProblem(dump.path, dump, facts.version) ?? (prepared.length > 0 ? blocked : null);
+  return { server, facts, obstacle };
 }
 
-/** Two lists of names, those of the first that are not in the second. */
-const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
-  names.filter((name) => !others.includes(name) && name !== 'template1');
+/** Why the dump cannot be loaded beside the old data; null: it can. Free space is left out, since a preview must be repeatable. */
+async function whyInPlace(means: ActionMeans, dump: CheckedDump, facts: ServerFacts): Promise<string | null> {
+  if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
+  const required = requiredBytes(dump, facts);
+  // Replicas hold both copies too.
+  const members = postgresMembers(await means.access(), await means.containers());
+  const free = await Promise.all(members.map((leader) => freeBytes({ engine: means.engine, leader })));
+  const full = members.filter((_, index) => (free[index] ?? required) + facts.leftoverBytes < required);
+  if (full.length === 0) return null;
+  return `A second copy needs about ${bytes(required)}, more than is free on ${list(full.map(({ member }) => member))}`;
+}
 
-export const restoreAction: Action = {
+function describeEffects(dump: CheckedDump, facts: ServerFacts, member: string): readonly string[] {
+  const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
+    names.length === 0 ? [] : [`${start}${list(names)}${end}.`];
+  return [
+    ...sentence(
+      '',
+      without(databasesOf(dump), []),
+      ` on ${member}: their contents are replaced by those of ${basename(dump.path)}, and connections to them are ended`,
+    ),
+    ...sentence('Not in the file, and left as they are: ', without(facts.databases, databasesOf(dump))),
+    ...sentence('Roles that are added: ', without(dump.roles, facts.roles)),
+    ...sentence(
+      'Subscriptions that are dropped: ',
+      affected(facts.subscriptions, dump),
+      '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored disabled',
+    ),
+    ...sentence(
+      'Logical replication slots that are dropped: ',
+      affected(facts.logicalSlots, dump),
+      '. Their consumers must be synchronised again',
+    ),
+    'Roles that exist keep their passwords. Replicas follow by themselves.',
+  ];
+}
+
+const swapEffect =
+  'The old data stays in use until the new data is complete; writes made until then are discarded with it.';
+const inPlaceEffect =
+  'The restore runs in place: the old data is dropped first, and is lost if the restore fails or is interrupted.';
+
+/** With `alwaysInPlace`, the old data is dropped first even if there seems to be room for both copies. */
+export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
   id: 'patroni.restore',
   label: 'Restore database',
   does: 'Replaces databases by what a backup has: psql on whoever leads.',
@@ -42,40 +93,54 @@ export const restoreAction: Action = {
   },
   async preview({ means, input }) {
     if (input.trim() === '') return refusal('say which file');
-    const path = pathOf(input.trim());
-    const dump = await dumpFacts(path);
-    const leader = await postgresLeader(means);
-    const server = await serverFacts(means, leader);
-    const obstacle = unfit(path, dump, server.version);
+    const dump = await checkDump(pathOf(input.trim()));
+    if (dump.problem !== null) return refusal(`${dump.path} ${dump.problem}`);
+    const { server, facts, obstacle } = await examine(means, dump);
     if (obstacle !== null) return refusal(obstacle);
-    const databases = without(dump.databases, []);
-    const [untouched, added] = [without(server.databases, databases), without(dump.roles, server.roles)];
+    const reason = alwaysInPlace ? null : await whyInPlace(means, dump, facts);
+    const inPlace = alwaysInPlace || reason !== null;
+    const { member } = server.leader;
     return previewOf({
       effects: [
-        `${list(databases)} on ${leader.member}: what is in them is gone, and replaced by what ${basename(path)} has; connections to them are ended.`,
-        ...(untouched.length === 0 ? [] : [`Not in the file, and left as they are: ${list(untouched)}.`]),
-        ...(added.length === 0 ? [] : [`Roles that are added: ${list(added)}.`]),
-        'Roles that exist keep their passwords. Replicas follow by themselves.',
+        ...describeEffects(dump, facts, member),
+        ...(reason === null ? [] : [`${reason}.`]),
+        inPlace ? inPlaceEffect : swapEffect,
       ],
-      literal: [`${restoreArgv.join(' ')} < ${path}   # on ${leader.member}, edited so that it fits a living server`],
-      choices: [{ id: 'go', label: 'restore' }],
+      literal: [`${restoreArgv.join(' ')} < ${dump.path}   # on ${member}, edited to fill new databases`],
+      choices: inPlace ? [leaveIt, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
     });
   },
   async run(running) {
-    const { means, seen, input, signal, say } = running;
-    const path = pathOf(input.trim());
+    const { means, seen, input, choice, signal, say } = running;
+    if (choice === leaveIt.id) return leftAlone;
     const before = means.seen() ?? seen;
-    const leader = await postgresLeader(means);
-    const server = await serverFacts(means, leader);
-    const dump = await dumpFacts(path);
-    const obstacle = unfit(path, dump, server.version);
+    const dump = await checkRestorable(input, signal);
+    const { server, facts, obstacle } = await examine(means, dump, signal);
     if (obstacle !== null) throw new StackError('precondition', obstacle);
-    const onDatabase = (name: string) => {
-      if (name !== 'template1') say(`${name} is replaced`);
-    };
-    await restoreDump({ means, leader, server, path, signal, onDatabase });
-    say('replicas follow');
-    await untilSettled(running, 'patroni', { before, since: Date.now(), settled: streamsAsBefore });
-    return `${list(without(dump.databases, []))} restored from ${basename(path)} on ${leader.member}`;
+    const inPlace = choice === inPlaceChoice.id;
+    await restoreDump({ keep: means.keep, server, systemId: facts.systemId, dump, inPlace, signal, say });
+    const restored = dump.databases.length === 0 ? 'roles' : list(without(databasesOf(dump), []));
+    const result = `${restored} restored from ${basename(dump.path)} on ${server.leader.member}`;
+    say('waiting for the replicas');
+    await untilSettled(running, 'patroni', { before, since: Date.now(), settled: streamsAsBefore }).catch(
+      (error: unknown) => {
+        const why = signal.aborted ? 'interrupted while waiting for the replicas' : toProblem(error).message;
+        throw new StackError('timeout', `${result}, but: ${why}`);
+      },
+    );
+    // Clears the journal entries of earlier restores.
+    return means.settle().then(
+      () => result,
+      (error: unknown) => `${result}\nstill in the journal: ${toProblem(error).message}`,
+    );
   },
-};
+});
+
+export const restoreAction = createRestoreAction(false);
+
+/** @throws StackError `precondition` unless the file is a complete dump */
+export async function checkRestorable(file: string, signal: AbortSignal): Promise<CheckedDump> {
+  const dump = await checkDump(pathOf(file.trim()), signal);
+  if (dump.problem !== null) throw new StackError('precondition', `${dump.path} ${dump.problem}`);
+  return dump;
+}

@@ -136,60 +136,53 @@ const facts = {
   databases: ['postgres', 'template1', 'paws', 'other'],
   roles: ['postgres', 'paws', 'replicator', 'rewinder'],
   ownRoles: ['postgres', 'replicator'],
-  tablespaces: [],
+  subscriptions: [{ name: 'feed', database: 'other' }],
+  logicalSlots: [],
+  preparedTransactions: [],
+  maxWalBytes: 2 ** 30,
+  leftoverBytes: 0,
 };
-/** A server that answers what is asked of it, and hands what it is given to `take`. */
-const server = (take: (process: FakeProcess, sql: string) => void) => (process: FakeProcess) => {
-  if (process.argv.includes('-c') && process.argv.some((word) => word.startsWith('select'))) {
-    process.say(`${JSON.stringify(facts)}\n`);
-    process.exit(0);
-  } else void process.stdin.then((sql) => take(process, sql));
+/** A server with so many kilobytes free, which fails the test if it is sent anything but a query. */
+const server = (free: number) => async (process: FakeProcess) => {
+  const sql = await process.stdin;
+  if (sql === '') process.say(`/dev/vda 9000000 1 ${free} 1% /data\n`);
+  else {
+    expect(sql).toMatch(/^select/);
+    process.say(`${JSON.stringify(facts)}\n${/\\echo (.*)/.exec(sql)?.[1]}\n`);
+  }
+  process.exit(0);
 };
 
 test('a restore says first what it replaces, adds and leaves', async () => {
   writeFileSync(join(folder, 'x.sql'), aDump());
-  const { running } = world(server(() => expect.fail('a preview changes nothing')));
-  const preview = await restoreAction.preview(running('x.sql'));
-  expect(preview.refused).toBeNull();
-  expect(preview.effects).toEqual([
-    'paws and postgres on patroni2: what is in them is gone, and replaced by what x.sql has; connections to them are ended.',
+  const preview = await restoreAction.preview(world(server(8_000_000)).running('x.sql'));
+  expect(preview).toMatchObject({ refused: null, choices: [{ id: 'go' }] });
+  expect(preview.effects.slice(0, 3)).toEqual([
+    expect.stringMatching(/^paws and postgres on patroni2: /),
     'Not in the file, and left as they are: other.',
     'Roles that are added: Odd one.',
-    'Roles that exist keep their passwords. Replicas follow by themselves.',
   ]);
-  expect(JSON.stringify(preview)).not.toMatch(/hush-hush|SCRAM/);
+  expect(JSON.stringify(preview)).not.toMatch(/hush-hush|SCRAM|feed/);
 });
 
-test('psql gets the whole edited dump, and what comes of it is told', async () => {
-  writeFileSync(join(folder, 'x.sql'), aDump('row\n'.repeat(100_000)));
-  let sql = '';
-  const { run } = world(
-    server((process, text) => {
-      sql = text;
-      process.exit(0);
-    }),
-  );
-  expect(await run(restoreAction, 'x.sql')).toBe('paws and postgres restored from x.sql on patroni2');
-  expect(sql).toContain('row\n'.repeat(100_000));
-  expect(sql).toContain('DROP DATABASE IF EXISTS paws WITH (FORCE);');
-  expect(sql).not.toMatch(/ROLE (postgres|rewinder|replicator)\b/);
-});
-
-test('psql stops at an error: its words are told, without the statement', async () => {
-  writeFileSync(join(folder, 'x.sql'), aDump());
-  const { run } = world(
-    server((process) => {
-      process.complain('psql:<stdin>:152: ERROR:  type "hstore" does not exist at character 8\n');
-      process.exit(3);
-    }),
-  );
-  const why = 'psql on patroni2: line 152: ERROR:  type "hstore" does not exist at character 8; the database';
-  await expect(run(restoreAction, 'x.sql')).rejects.toThrow(why);
+test.each([
+  ['without room', aDump(), 100_000],
+  [
+    'with pg_cron',
+    aDump().replace('CREATE SCHEMA mine', 'CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA public'),
+    8_000_000,
+  ],
+])('%s only an in-place restore is offered, and not as the default', async (_, dump, free) => {
+  writeFileSync(join(folder, 'x.sql'), dump);
+  const { running } = world(server(free));
+  const { choices } = await restoreAction.preview(running('x.sql'));
+  expect(choices.map(({ id }) => id)).toEqual(['leave', 'in-place']);
+  expect(await restoreAction.run(running('x.sql', 'leave'))).toBe('left as it was');
 });
 
 test('what is no whole dump is refused before anything is sent', async () => {
   writeFileSync(join(folder, 'x.sql'), aDump().slice(0, -60));
-  const { run, running } = world(server(() => expect.fail('nothing is sent')));
+  const { run, running } = world(() => expect.fail('nothing is sent'));
   expect((await restoreAction.preview(running('x.sql'))).refused).toContain('cut short');
   await expect(run(restoreAction, 'x.sql')).rejects.toThrow('cut short');
   await expect(run(restoreAction, 'none.sql')).rejects.toThrow("none.sql can't be read");

@@ -1,18 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readDump } from '../../../../source/systems/patroni/actions/dump-facts.ts';
-import { restorable, type ServerFacts } from '../../../../source/systems/patroni/actions/restore-edit.ts';
-import { unfit } from '../../../../source/systems/patroni/actions/restore-file.ts';
+import { dumpEditor } from '../../../../source/systems/patroni/actions/restore-edit.ts';
+import { versionProblem } from '../../../../source/systems/patroni/actions/restore-file.ts';
+import { prepareScript, type RestorePlan, swapScript } from '../../../../source/systems/patroni/actions/restore-sql.ts';
 import { aDump } from '../../../actions/a-dump.ts';
-
-const server: ServerFacts = {
-  version: 150_018,
-  databases: ['postgres', 'template1', 'paws'],
-  roles: ['postgres', 'replicator', 'paws'],
-  ownRoles: ['postgres', 'replicator'],
-  tablespaces: ['pg_default'],
-};
-const empty: ServerFacts = { ...server, roles: [], ownRoles: [] };
 
 function inPieces(text: string, sizes: readonly number[]): Buffer[] {
   const bytes = Buffer.from(text);
@@ -25,89 +17,130 @@ function inPieces(text: string, sizes: readonly number[]): Buffer[] {
   return pieces;
 }
 
-function edited(text: string, to: ServerFacts, sizes: readonly number[] = [1e9]): string {
-  const edit = restorable(to);
-  const out = inPieces(text, sizes).flatMap((piece) => [...edit.push(piece)]);
-  return Buffer.concat([...out, ...edit.end()]).toString();
+const targets = new Map(['template1', 'paws', 'postgres'].map((name) => [name, `new_${name}`]));
+
+function edited(text: string, sizes: readonly number[] = [1e9]): string {
+  const editor = dumpEditor(targets);
+  return Buffer.concat(inPieces(text, sizes).flatMap((piece) => [...editor.push(piece)])).toString();
 }
 const facts = (text: string, sizes: readonly number[] = [1e9]) => {
   const dump = readDump();
   for (const piece of inPieces(text, sizes)) dump.push(piece);
   return dump.facts();
 };
-/** What stands between two lines, both left out. */
-const between = (text: string, from: string, to: string): string =>
-  text.slice(text.indexOf(from) + from.length, text.indexOf(to)).trim();
+const planFor = (text: string): RestorePlan => ({
+  runId: '0123abcd',
+  dump: facts(text),
+  inPlace: false,
+  server: {
+    createOptions: {},
+    roles: ['postgres', 'replicator', 'paws'],
+    ownRoles: ['postgres', 'replicator'],
+    tablespaces: ['pg_default'],
+  },
+});
 
 test('a dump tells what is in it, however it comes', () => {
   const expected = {
-    isDump: true,
-    savedAs: null,
+    problem: null,
     complete: true,
-    cleans: false,
-    databases: ['template1', 'paws', 'postgres'],
+    databases: [
+      { name: 'template1', create: null },
+      { name: 'paws', opening: [' CONNECTION LIMIT = 7;'] },
+      { name: 'postgres', create: null },
+    ],
     roles: ['Odd one', 'paws', 'postgres', 'replicator'],
     version: '15.18',
   };
-  for (const sizes of [[1], [7, 100], [65_536]]) expect(facts(aDump(), sizes)).toEqual(expected);
+  for (const sizes of [[1], [7, 100], [65_536]]) expect(facts(aDump(), sizes)).toMatchObject(expected);
+  expect(facts(`\uFEFF${aDump()}`)).toMatchObject(expected);
 });
 
-test('a dump that is cut short anywhere is not complete', () => {
+test('a dump that is cut short anywhere is refused', () => {
   const text = aDump();
   const whole = text.trimEnd().length;
-  for (let length = 0; length < whole; length++) expect(facts(text.slice(0, length)).complete).toBe(false);
-  expect(facts(text.slice(0, whole)).complete).toBe(true);
+  for (let length = 0; length < whole; length++) expect(facts(text.slice(0, length)).problem).not.toBeNull();
+  expect(facts(text.slice(0, whole)).problem).toBeNull();
 });
 
-test('what can not be restored from is told apart', () => {
-  const why = (text: string, version = server.version) => unfit('x.sql', facts(text), version);
-  expect(why(aDump())).toBeNull();
-  expect(why('select 1;\n')).toBe('x.sql is no dump of pg_dumpall');
-  expect(why(aDump().replaceAll('\n', '\r\n'))).toMatch(/^x\.sql was saved with the line ends of Windows, .*--file/);
+test.each([
+  ['other SQL', 'select 1;\n', /not a dump/],
+  ['CRLF', aDump().replaceAll('\n', '\r\n'), /line ends of Windows/],
+  ['--clean', aDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
+  ['a short \\connect', aDump().replace('\\connect paws', '\\c paws'), /psql command/],
+  ['an indented \\connect', aDump().replace('\\connect paws', ' \\connect paws'), /backslash/],
+  ['a database that is not created', aDump().replace('\\connect paws', '\\connect other'), /"other"/],
+  ['an open quote', aDump().replace('CREATE SCHEMA mine', 'CREATE SCHEMA "mine'), /cut short/],
+  ['rows without an end', aDump().replace('\\.\n', ''), /cut short/],
+])('%s is refused', (_, text, why) => {
+  expect(facts(text).problem).toMatch(why);
+});
+
+test('UTF-16, and a dump of a newer server, are refused', () => {
   const utf16 = readDump();
   utf16.push(Buffer.from(`\uFEFF${aDump()}`, 'utf16le'));
-  expect(unfit('x.sql', utf16.facts(), server.version)).toMatch(/^x\.sql was saved in UTF-16, .*--file/);
-  expect(why(aDump().slice(0, -60))).toBe('x.sql is cut short: its last line is missing');
-  expect(why(aDump().replace('-- Roles', '-- Drop databases (except postgres and template1)'))).toMatch(/--clean/);
-  expect(why(aDump(), 140_005)).toBe('x.sql is from PostgreSQL 15.18, newer than the server here (14)');
+  expect(utf16.facts().problem).toMatch(/UTF-16/);
+  expect(versionProblem('x.sql', facts(aDump()), 150_001)).toBeNull();
+  expect(versionProblem('x.sql', facts(aDump()), 140_005)).toMatch(/15\.18, newer/);
 });
 
-test('roles that exist keep their passwords, those of replication everything; others come with theirs', () => {
-  const roles = between(edited(aDump(), server), '-- Roles\n--', 'GRANT').split('\n');
-  expect(roles.filter((line) => line !== '')).toEqual([
-    'CREATE ROLE "Odd one";',
+test('new roles come first; existing ones change in the swap, and keep their passwords', () => {
+  const linesOf = (script: Buffer) => script.toString().match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
+  expect(linesOf(prepareScript(planFor(aDump())))).toEqual([
+    'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
-    'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
+    'GRANT paws TO "Odd one" GRANTED BY postgres;',
   ]);
-  expect(edited(aDump(), { ...server, tablespaces: ['fast'] })).not.toContain('CREATE TABLESPACE');
-  expect(edited(aDump(), empty)).toContain('CREATE ROLE replicator;');
+  expect(linesOf(swapScript(planFor(aDump())))).toEqual([
+    'DROP ROLE paws_top_restore_0123abcd;',
+    'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
+  ]);
 });
 
-test('a database is dropped just before it is made, and is closed until it is full', () => {
-  const text = edited(aDump(), server);
-  const order = [
-    'DROP DATABASE IF EXISTS paws WITH (FORCE);',
-    "CREATE DATABASE paws WITH CONNECTION LIMIT = 0 TEMPLATE = template0 ENCODING = 'UTF8';",
+test('the edited dump names no live database and no role, and keeps its line numbers', () => {
+  const text = edited(aDump());
+  expect(text.match(/^(\\connect|.*(DATABASE|ROLE)).*$/gm)).toEqual([
+    `\\connect -reuse-previous=on "dbname='new_template1'"`,
+    'ALTER DATABASE "new_paws" OWNER TO paws;',
+    `\\connect -reuse-previous=on "dbname='new_paws'"`,
+    `\\connect -reuse-previous=on "dbname='new_postgres'"`,
+  ]);
+  expect(text.split('\n')).toHaveLength(aDump().split('\n').length);
+});
+
+test('quoted text goes through as it is, whatever it looks like', () => {
+  const line = fc.constantFrom(
     '\\connect paws',
-    '1\tä\n\\.\n',
-    'ALTER DATABASE paws CONNECTION LIMIT = 7;',
-    '\\connect postgres',
-  ];
-  const places = order.map((line) => text.indexOf(line));
-  expect(places).toEqual(places.toSorted((a, b) => a - b));
-  expect(places[0]).toBeGreaterThan(0);
-  expect(text.split('CONNECTION LIMIT = 7')).toHaveLength(2);
-  expect(text.split('DROP DATABASE')).toHaveLength(2);
+    'ALTER DATABASE paws OWNER TO x;',
+    'COPY x FROM stdin;',
+    '--',
+    '"',
+    '$$',
+    "''",
+  );
+  const quote = fc.constantFrom("'", '$body$');
+  fc.assert(
+    fc.property(fc.array(line), quote, fc.integer({ min: 1, max: 50 }), (lines, mark, size) => {
+      const statement = `COMMENT ON SCHEMA a$b$ IS ${mark}\n${lines.join('\n')}\n${mark}; -- it's`;
+      const dump = aDump().replace('CREATE SCHEMA mine;', () => statement);
+      expect(facts(dump, [size]).problem).toBeNull();
+      expect(edited(dump, [size])).toContain(statement);
+    }),
+    { seed: 31 },
+  );
 });
 
-test('the databases that are always there are emptied, not dropped', () => {
-  const text = edited(aDump(), server);
-  for (const name of ['template1', 'postgres'])
-    expect(text).toContain(`\\connect ${name}\nSET search_path = pg_catalog;\nDO $paws_top$`);
-  expect(text.split('DO $paws_top$')).toHaveLength(3);
-  expect(text).toContain('OWNER TO pg_database_owner');
-  expect(edited(aDump(), { ...server, version: 140_000 })).not.toContain('pg_database_owner');
+test('a backup that was taken during a restore does not bring back its temporary objects', () => {
+  const run = 'paws_top_restore_ffffffff';
+  const dump = aDump()
+    .replace('GRANT paws', `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT paws`)
+    .replace(
+      '\\connect postgres',
+      `CREATE DATABASE ${run}_new1 WITH TEMPLATE = template0;\n\\connect ${run}_new1\nCREATE TABLE partial ();\n$&`,
+    );
+  const plan = planFor(dump);
+  expect(`${prepareScript(plan)}${swapScript(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
 });
 
 test('rows go through as they are, whatever they look like and however they come', () => {
@@ -120,21 +153,22 @@ test('rows go through as they are, whatever they look like and however they come
   fc.assert(
     fc.property(fc.array(row), fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), (rows, sizes) => {
       const given = rows.map((text) => `${text}\n`).join('');
-      const text = edited(aDump(given), server, sizes);
+      const text = edited(aDump(given), sizes);
       expect(text).toContain(`COPY public.wares (id, name) FROM stdin;\n${given}\\.\n`);
-      expect(text).toBe(edited(aDump(given), server));
-      expect(facts(aDump(given), sizes).databases).toEqual(['template1', 'paws', 'postgres']);
+      expect(text).toBe(edited(aDump(given)));
+      expect(facts(aDump(given), sizes).databases.map(({ name }) => name)).toEqual(['template1', 'paws', 'postgres']);
     }),
+    { seed: 31 },
   );
 });
 
-test('what paws-top keeps for itself is not brought back: it is written to while a dump is read', () => {
+test('the schema paws_top of earlier versions is left out, and nothing else', () => {
   const thing = (name: string, type: string, schema: string, data = '') =>
     `--\n-- ${data}Name: ${name}; Type: ${type}; Schema: ${schema}; Owner: postgres\n--\n\n`;
   const database = (text: string) =>
     `--\n-- Databases\n--\n\n--\n-- Database "postgres" dump\n--\n\n\\connect postgres\n\n${text}`;
   const own = [
-    `${thing('paws_top', 'SCHEMA', '-')}CREATE SCHEMA paws_top;\n\n`,
+    `${thing('paws_top', 'SCHEMA', '-')}CREATE SCHEMA paws_top;\n\nSET default_tablespace = fast;\n\n`,
     `${thing('heartbeat', 'TABLE', 'paws_top')}CREATE TABLE paws_top.heartbeat (\n    id text NOT NULL\n);\n\n`,
     `${thing('heartbeat', 'TABLE DATA', 'paws_top', 'Data for ')}COPY paws_top.heartbeat (id) FROM stdin;\nme\n\\.\n\n`,
   ];
@@ -143,7 +177,8 @@ test('what paws-top keeps for itself is not brought back: it is written to while
     `${thing('users', 'TABLE DATA', 'public', 'Data for ')}COPY public.users (id) FROM stdin;\npaws_top\n\\.\n\n`,
     `${thing('f()', 'FUNCTION', 'public')}CREATE FUNCTION public.f() AS $$\n-- Name: x; Type: TABLE; Schema: paws_top; Owner: me\n$$;\n\n`,
   ];
-  const out = edited(database([own[0], theirs[0], own[1], theirs[2], own[2], theirs[1]].join('')), server, [7, 100]);
+  const out = edited(database([own[0], theirs[0], own[1], theirs[2], own[2], theirs[1]].join('')), [7, 100]);
   expect(out).not.toMatch(/heartbeat|SCHEMA paws_top/);
+  expect(out).toContain('SET default_tablespace = fast;');
   for (const one of theirs) expect(out).toContain(one.slice(one.indexOf('\n\n') + 2).trim());
 });

@@ -1,0 +1,77 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../../base/errors.ts';
+import { list } from '../../../base/format.ts';
+import { quoteName } from './dump-statements.ts';
+import { temporaryPattern } from './restore-names.ts';
+import { queryJson, runPsql, type Server } from './restore-psql.ts';
+
+type Leftovers = {
+  readonly sessions: number;
+  readonly databases: readonly string[];
+  readonly roles: readonly string[];
+  readonly subscriptions: readonly { readonly name: string; readonly database: string }[];
+};
+
+/** Also ends the restore's sessions: its psql in the container outlives a killed paws-top. */
+const leftoversQuery = (pattern: string): string => `select json_build_object(
+  'sessions', (select count(pg_terminate_backend(pid)) from pg_stat_activity where application_name ~ '${pattern}'),
+  'databases', (select coalesce(json_agg(datname order by datname), '[]') from pg_database where datname ~ '${pattern}'),
+  'roles', (select coalesce(json_agg(rolname), '[]') from pg_roles where rolname ~ '${pattern}'),
+  'subscriptions', (select coalesce(json_agg(json_build_object('name', subname, 'database', datname)), '[]')
+    from pg_subscription join pg_database as db on db.oid = subdbid where datname ~ '${pattern}'))`;
+
+/** DROP DATABASE refuses a template, a database with subscriptions, and one with an active logical slot (dbcommands.c, dropdb). */
+function dropScript({ databases, roles, subscriptions }: Leftovers): string {
+  const dropSubscription = ({ name, database }: Leftovers['subscriptions'][number]): string => `
+    ALTER DATABASE ${database} ALLOW_CONNECTIONS true;
+    \\connect ${database}
+    SET session_replication_role = replica; -- event triggers do not fire
+    ALTER SUBSCRIPTION ${quoteName(name)} DISABLE;
+    ALTER SUBSCRIPTION ${quoteName(name)} SET (slot_name = NONE); -- the publisher is not ours to change
+    DROP SUBSCRIPTION ${quoteName(name)};
+    \\connect postgres`;
+  const dropDatabase = (database: string): string => `
+    SELECT 'ALTER DATABASE ${database} IS_TEMPLATE false' FROM pg_database WHERE datname = '${database}' AND datistemplate \\gexec
+    SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '${database}';
+    DROP DATABASE IF EXISTS ${database} WITH (FORCE);`;
+  // The swap drops this role, so members remain only if they were added in vain. One that owns something by now is kept.
+  const dropRole = (role: string): string => `
+    DO $$ DECLARE added text; BEGIN
+      FOR added IN SELECT member::regrole::text FROM pg_auth_members WHERE roleid = to_regrole('${role}') AND member <> current_user::regrole LOOP
+        BEGIN EXECUTE 'DROP ROLE ' || added; EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END;
+      END LOOP;
+      DROP ROLE IF EXISTS ${role};
+    END $$;`;
+  return [...subscriptions.map(dropSubscription), ...databases.map(dropDatabase), ...roles.map(dropRole)].join('\n');
+}
+
+/** A terminated session takes a moment to end, and another process may be removing the same objects. */
+const maxRounds = 20;
+const maxFailures = 3;
+
+/**
+ * Removes the sessions, databases and roles of one restore, or of all, until the server shows none. Resolves with how far the
+ * restore had come; null if nothing was left. @throws StackError if something remains
+ */
+export async function removeLeftovers(server: Server, runId?: string): Promise<'swapped' | 'not-swapped' | null> {
+  const query = leftoversQuery(temporaryPattern(runId));
+  let reached: 'swapped' | 'not-swapped' | null = null;
+  for (let round = 0, failures = 0; ; round++) {
+    const left = await queryJson<Leftovers>(server, query);
+    const names = [...new Set([...left.databases, ...left.roles])];
+    if (left.sessions === 0 && names.length === 0) return reached;
+    if (round === maxRounds) {
+      throw new StackError('timeout', `the restore's temporary objects are still in use: ${list(names)}`);
+    }
+    if (left.sessions > 0) {
+      await sleep(250);
+      continue;
+    }
+    // The role is created first and removed last, unless the swap removes it.
+    reached ??= left.roles.length === 0 ? 'swapped' : 'not-swapped';
+    await runPsql(server, dropScript(left)).catch((error: unknown) => {
+      failures += 1;
+      if (!(error instanceof StackError) || error.kind !== 'rejected' || failures === maxFailures) throw error;
+    });
+  }
+}

@@ -1,0 +1,87 @@
+import { addAbortSignal } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import type { DumpFacts } from './dump-facts.ts';
+import { besideLeader } from './postgres-leader.ts';
+import { temporaryPattern } from './restore-names.ts';
+import { queryJson, type Server } from './restore-psql.ts';
+
+type InDatabase = { readonly name: string; readonly database: string };
+
+/** What is on the server that a dump goes into. */
+export type ServerFacts = {
+  /** As Postgres counts, 150014. */
+  readonly version: number;
+  /** The same on all members of a cluster. */
+  readonly systemId: string;
+  readonly databases: readonly string[];
+  /** For `postgres` and `template1`: the options of CREATE DATABASE that give their encoding, locale and tablespace. */
+  readonly createOptions: Readonly<Record<string, string>>;
+  readonly roles: readonly string[];
+  /** Those that replication and Patroni live by: left exactly as they are. */
+  readonly ownRoles: readonly string[];
+  readonly tablespaces: readonly string[];
+  readonly subscriptions: readonly InDatabase[];
+  readonly logicalSlots: readonly InDatabase[];
+  readonly preparedTransactions: readonly InDatabase[];
+  readonly maxWalBytes: number;
+  /** The size of what interrupted restores have left, which the next one removes first. */
+  readonly leftoverBytes: number;
+};
+
+const listOf = (value: string, from: string): string =>
+  `(select coalesce(json_agg(${value} order by ${value}::text), '[]') from ${from})`;
+const inDatabase = (name: string, database: string): string =>
+  `json_build_object('name', ${name}, 'database', ${database})`;
+
+/** PostgreSQL 15 added the locale provider and `daticulocale`, 16 the ICU rules, and 17 renamed the column to `datlocale`. */
+const factsQuery = `select json_build_object(
+  'version', current_setting('server_version_num')::int,
+  'systemId', (select system_identifier::text from pg_control_system()),
+  'databases', ${listOf('datname', `pg_database where datallowconn and datname !~ '${temporaryPattern()}'`)},
+  'createOptions', (select json_object_agg(datname, concat_ws(' ',
+      format('ENCODING %L LC_COLLATE %L LC_CTYPE %L', pg_encoding_to_char(encoding), datcollate, datctype),
+      (select format('TABLESPACE %I', spcname) from pg_tablespace where oid = dattablespace),
+      case extra ->> 'datlocprovider'
+        when 'c' then 'LOCALE_PROVIDER libc'
+        when 'i' then format('LOCALE_PROVIDER icu ICU_LOCALE %L', coalesce(extra ->> 'datlocale', extra ->> 'daticulocale'))
+        when 'b' then format('LOCALE_PROVIDER builtin BUILTIN_LOCALE %L', extra ->> 'datlocale') end,
+      'ICU_RULES ' || quote_literal(extra ->> 'daticurules')))
+    from pg_database, to_jsonb(pg_database) as extra where datname in ('postgres', 'template1')),
+  'roles', ${listOf('rolname', 'pg_roles')},
+  'ownRoles', ${listOf('rolname', 'pg_roles where rolsuper or rolreplication')},
+  'tablespaces', ${listOf('spcname', 'pg_tablespace')},
+  'subscriptions', ${listOf(inDatabase('subname', 'datname'), 'pg_subscription join pg_database as db on db.oid = subdbid')},
+  'logicalSlots', ${listOf(inDatabase('slot_name', 'database'), 'pg_replication_slots where database is not null')},
+  'preparedTransactions', ${listOf(inDatabase('gid', 'database'), 'pg_prepared_xacts')},
+  'maxWalBytes', pg_size_bytes(current_setting('max_wal_size')),
+  'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryPattern()}'))`;
+
+/** @throws StackError */
+export async function serverFacts(server: Server, signal?: AbortSignal): Promise<ServerFacts> {
+  const facts = await queryJson<ServerFacts>(server, factsQuery, signal);
+  return { ...facts, ownRoles: [...new Set([...facts.ownRoles, ...server.leader.roles])] };
+}
+
+const megabyte = 1024 * 1024;
+/** A restore stops at this much free space: PostgreSQL shuts down when it cannot write a WAL segment of 16 MB. */
+export const reserveBytes = 64 * megabyte;
+
+/**
+ * An estimate of the space that a second copy takes. A row costs 28 bytes of header and about as much again in an index, an
+ * empty database takes 8 MB, and all of it passes through the WAL.
+ */
+export function requiredBytes(dump: DumpFacts, { maxWalBytes }: Pick<ServerFacts, 'maxWalBytes'>): number {
+  const data = 1.5 * dump.bytes + 64 * dump.rows + 8 * megabyte * (dump.databases.length + 1);
+  return data + Math.min(data, maxWalBytes) + reserveBytes;
+}
+
+const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_directory') && df -Pk "$folder/base"`;
+
+/** Free space on the member's data volume; null if the member does not tell. */
+export async function freeBytes({ engine, leader }: Server): Promise<number | null> {
+  const output = await besideLeader({ engine }, leader, freeSpaceScript, [])
+    .then(({ stdio }) => text(addAbortSignal(AbortSignal.timeout(5_000), stdio.end())))
+    .catch(() => ''); // a stopped or paused container
+  const kilobytes = /\s(\d+)\s+\d+%\s/.exec(output)?.[1];
+  return kilobytes === undefined ? null : Number(kilobytes) * 1024;
+}

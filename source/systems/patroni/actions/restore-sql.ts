@@ -1,0 +1,141 @@
+/** The scripts of a restore, other than the dump itself. They are built as latin1, like the dump's lines, and returned as bytes. */
+import type { DumpDatabase, DumpFacts } from './dump-facts.ts';
+import { namesIn, quoteName, quoteText } from './dump-statements.ts';
+import { asDumpText } from './restore-edit.ts';
+import { incompleteSetting, isTemporaryName, restoreNames } from './restore-names.ts';
+import type { ServerFacts } from './restore-server.ts';
+
+export type RestorePlan = {
+  readonly runId: string;
+  readonly dump: Pick<DumpFacts, 'databases' | 'globals'>;
+  readonly server: Pick<ServerFacts, 'createOptions' | 'roles' | 'ownRoles' | 'tablespaces'>;
+  /** Swap empty databases in and fill them afterwards. */
+  readonly inPlace: boolean;
+};
+
+const script = (lines: readonly string[]): Buffer => Buffer.from(lines.join('\n'), 'latin1');
+const name = (text: string): string => asDumpText(quoteName(text));
+const literal = (text: string): string => asDumpText(quoteText(text));
+
+/**
+ * Splits the statements about roles and tablespaces. New ones are needed `early`, as owners of the data. Changes to existing ones
+ * wait for the swap. Existing roles keep their passwords, and those of replication keep everything, because the members log in
+ * with what their configuration says.
+ */
+function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; late: string[] } {
+  const [early, late]: [string[], string[]] = [[], []];
+  const existing = new Set([...server.roles, ...server.ownRoles]);
+  for (const text of dump.globals) {
+    const [created] = namesIn('createRole', text);
+    const [altered] = namesIn('alterRole', text);
+    const [tablespace] = namesIn('createTablespace', text);
+    const roles = [created ?? altered ?? namesIn('grantRole', text)].flat();
+    if (/^(\xef\xbb\xbf)?--/.test(text) || text.startsWith('\\') || roles.some(isTemporaryName)) continue;
+    if (text.startsWith('SET ')) for (const lines of [early, late]) lines.push(text);
+    else if (tablespace !== undefined) early.push(...(server.tablespaces.includes(tablespace) ? [] : [text]));
+    else if (roles.some((role) => !existing.has(role))) {
+      early.push(created === undefined ? text : `CREATE ROLE ${name(created)} IN ROLE ${restoreNames(runId).run};`);
+    } else if (altered !== undefined) {
+      if (!server.ownRoles.includes(altered)) late.push(text.replace(/ PASSWORD '(?:[^']|'')*'/, ''));
+    } else if (created === undefined) late.push(text);
+  }
+  return { early, late };
+}
+
+/** Creates the new roles and an empty database for each one in the dump. Only superusers can connect to those. */
+export function prepareScript(plan: RestorePlan): Buffer {
+  const { staged } = restoreNames(plan.runId);
+  const create = (database: DumpDatabase, index: number): string => {
+    const options =
+      database.create ?? asDumpText(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
+    return `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${options.replace(/^ WITH /, ' ')}`;
+  };
+  return script([...splitGlobals(plan).early, ...plan.dump.databases.map(create)]);
+}
+
+/**
+ * One transaction that gives every new database its real name and changes the existing roles: ALTER DATABASE … RENAME is
+ * transactional. It locks the database against new connections, then waits 5 s for existing ones to end (dbcommands.c,
+ * RenameDatabase); `evictScript` ends them.
+ */
+export function swapScript(plan: RestorePlan): Buffer {
+  const { run, staged, replaced } = restoreNames(plan.runId);
+  const swap = (database: DumpDatabase, index: number): readonly string[] => [
+    // Asked here, since it may have been created or dropped while the dump was loaded.
+    `SELECT EXISTS (SELECT FROM pg_database WHERE datname = ${literal(database.name)}) AS found \\gset`,
+    '\\if :found',
+    `ALTER DATABASE ${name(database.name)} RENAME TO ${replaced(index)};`,
+    '\\endif',
+    `ALTER DATABASE ${staged(index)} RENAME TO ${name(database.name)};`,
+    ...(plan.inPlace && database.create !== null ? [] : opening(database)),
+    ...(database.create === null ? [copyProperties(replaced(index), database.name)] : []),
+    ...(plan.inPlace ? [`ALTER DATABASE ${name(database.name)} SET ${incompleteSetting} = '${plan.runId}';`] : []),
+  ];
+  const swaps = plan.dump.databases.map((database, index) => ({ database, lines: swap(database, index) }));
+  return script([
+    'BEGIN;',
+    // Patroni cannot connect while the locks are held, so the commit must not wait for a standby. The next commit does.
+    "SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '3s';",
+    `DROP ROLE ${run};`,
+    ...splitGlobals(plan).late,
+    // Patroni's own database is locked last.
+    ...swaps.filter(({ database }) => database.name !== 'postgres').flatMap(({ lines }) => lines),
+    ...swaps.filter(({ database }) => database.name === 'postgres').flatMap(({ lines }) => lines),
+    'COMMIT;',
+  ]);
+}
+
+/** Runs beside the swap until that has committed, and ends the sessions in each database that the swap has locked. */
+export function evictScript({ runId }: RestorePlan): string {
+  return `SET default_transaction_isolation = 'read committed';
+DO $$ BEGIN
+  WHILE EXISTS (SELECT FROM pg_roles WHERE rolname = '${restoreNames(runId).run}') AND clock_timestamp() < now() + '2 min' LOOP
+    PERFORM pg_stat_clear_snapshot();
+    PERFORM pg_terminate_backend(client.pid) FROM pg_locks AS lock
+      JOIN pg_stat_activity AS swap ON swap.pid = lock.pid AND swap.datname = current_database()
+      JOIN pg_stat_activity AS client ON client.datid = lock.objid
+      WHERE lock.classid = 'pg_database'::regclass AND lock.mode = 'AccessExclusiveLock' AND lock.granted;
+    PERFORM pg_sleep(0.02);
+  END LOOP;
+END $$;`;
+}
+
+/** Opens the databases of an in-place restore to clients. */
+export const finishScript = ({ dump }: RestorePlan): Buffer =>
+  script([
+    'BEGIN;',
+    ...dump.databases.flatMap((database) => [
+      ...(database.create === null ? [] : opening(database)),
+      `ALTER DATABASE ${name(database.name)} RESET ${incompleteSetting};`,
+    ]),
+    'COMMIT;',
+  ]);
+
+const opening = (database: DumpDatabase): readonly string[] =>
+  [' CONNECTION LIMIT = -1;', ...database.opening].map((rest) => `ALTER DATABASE ${name(database.name)}${rest}`);
+
+/**
+ * A dump has no properties of `postgres` and `template1`, so they keep their owner, privileges, limit, comment and settings. The
+ * settings are moved in the catalog, because their stored form cannot be turned back into SET without knowing each one's type.
+ */
+const copyProperties = (from: string, to: string): string => `DO $$
+DECLARE old pg_database; new pg_database; item record;
+BEGIN
+  SELECT * INTO new FROM pg_database WHERE datname = '${to}';
+  SELECT * INTO old FROM pg_database WHERE datname = '${from}';
+  IF NOT FOUND THEN RETURN; END IF;
+  EXECUTE format('ALTER DATABASE ${to} OWNER TO %s', old.datdba::regrole);
+  EXECUTE format('ALTER DATABASE ${to} CONNECTION LIMIT %s IS_TEMPLATE %L', old.datconnlimit, old.datistemplate::text);
+  EXECUTE format('COMMENT ON DATABASE ${to} IS %L', shobj_description(old.oid, 'pg_database'));
+  IF old.datacl IS NOT NULL THEN
+    EXECUTE format('REVOKE ALL ON DATABASE ${to} FROM PUBLIC, %s', old.datdba::regrole);
+    FOR item IN SELECT * FROM aclexplode(old.datacl) LOOP
+      EXECUTE format('GRANT %s ON DATABASE ${to} TO %s %s', item.privilege_type,
+        CASE item.grantee WHEN 0 THEN 'PUBLIC' ELSE item.grantee::regrole::text END,
+        CASE WHEN item.is_grantable THEN 'WITH GRANT OPTION' END);
+    END LOOP;
+  END IF;
+  DELETE FROM pg_db_role_setting WHERE setdatabase = new.oid;
+  UPDATE pg_db_role_setting SET setdatabase = new.oid WHERE setdatabase = old.oid;
+  ALTER DATABASE ${to} RESET ${incompleteSetting};
+END $$;`;

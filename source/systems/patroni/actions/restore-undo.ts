@@ -1,0 +1,62 @@
+import { StackError, toProblem } from '../../../base/errors.ts';
+import { list } from '../../../base/format.ts';
+import type { SystemUndo } from '../../kit/types.ts';
+import type { RunUndo } from '../../system.ts';
+import { postgresMembers } from './postgres-leader.ts';
+import { removeLeftovers } from './restore-cleanup.ts';
+import { incompleteSetting } from './restore-names.ts';
+import { queryJson, type Server } from './restore-psql.ts';
+
+/** `systemId` finds the cluster again, whichever member leads by then. */
+export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => ({
+  op: 'system',
+  system: 'patroni',
+  action: 'restore',
+  name: 'temporary databases of a restore',
+  data: { runId, systemId },
+});
+
+/** The databases that an in-place restore has emptied and not filled. @throws StackError */
+export const incompleteDatabases = (server: Server, runId: string): Promise<readonly string[]> =>
+  queryJson(
+    server,
+    `select coalesce(json_agg(datname order by datname), '[]') from pg_db_role_setting join pg_database as db on db.oid = setdatabase
+      where '${incompleteSetting}=${runId}' = any (setconfig) and datname <> 'template1'`,
+  );
+
+export const incompleteMessage = (databases: readonly string[]): string =>
+  `the old data is gone and the restore of ${list(databases)} is incomplete; ` +
+  'all but postgres are closed to clients (CONNECTION LIMIT 0); run restore again';
+
+const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
+  from pg_control_system()`;
+
+/** Removes what an interrupted restore has left. After an in-place restore it fails until the databases are restored. */
+export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
+  const runId = String(data.runId);
+  if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition', 'the journal entry of the restore is damaged');
+  const members = postgresMembers(access, await engine.list());
+  if (members.length === 0) return 'cleanup of the restore given up, since the stack is gone';
+  const answers = await Promise.allSettled(
+    members.map(async (leader) => ({
+      server: { engine, leader },
+      ...(await queryJson<{ systemId: string; isPrimary: boolean }>({ engine, leader }, identityQuery)),
+    })),
+  );
+  const answered = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+  const cluster = answered.filter(({ systemId }) => systemId === data.systemId);
+  const [primary, second] = cluster.filter(({ isPrimary }) => isPrimary);
+  if (primary === undefined || second !== undefined) {
+    const failed = answers.find((answer) => answer.status === 'rejected');
+    if (failed === undefined && cluster.length === 0) return null; // the cluster was initialised anew
+    const why = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
+    throw new StackError('unreachable', `PostgreSQL has no single primary${why}; run heal again when it has one`);
+  }
+  const reached = await removeLeftovers(primary.server, runId);
+  const incomplete = await incompleteDatabases(primary.server, runId);
+  if (incomplete.length > 0) throw new StackError('precondition', incompleteMessage(incomplete));
+  if (reached === null) return null;
+  return reached === 'swapped'
+    ? 'the restore had completed; the replaced databases were removed'
+    : 'the restore had not completed; the old data is unchanged and the partial copy was removed';
+};

@@ -1,0 +1,67 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, expect, test } from 'vitest';
+import { aDump } from '../../actions/a-dump.ts';
+import { runCli } from '../../helpers/cli.ts';
+import { cli, plainEnvironment } from '../../helpers/pty.ts';
+import { eventually } from '../../helpers/stack.ts';
+import { within } from '../../helpers/within.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-file-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+/** A file is checked before anything is connected. */
+const env = { DOCKER_HOST: `unix://${folder}/none.sock`, XDG_STATE_HOME: folder };
+
+/** A gzip file of `start` and so many megabytes of `filler`: gzip members may simply follow each other. */
+function gzipFile(start: string, filler: string, megabytes: number): string {
+  const path = join(folder, 'large.sql.gz');
+  const member = gzipSync(Buffer.alloc(1024 * 1024, filler));
+  writeFileSync(path, Buffer.concat([gzipSync(start), ...Array.from({ length: megabytes }, () => member)]));
+  return path;
+}
+const upTo = (text: string): string => aDump().slice(0, aDump().indexOf(text));
+
+test.each([
+  ['zeros', '', '\0', /not a dump/],
+  ['one line', '', 'x', /not a dump/],
+  ['zeros after a header', upTo('CREATE ROLE'), '\0', /zero bytes/],
+  ['zeros as rows', upTo('1\tä'), '\0', /zero bytes/],
+  ['one line after a header', upTo('CREATE ROLE'), 'x', /longer than 16 MB/],
+  ['empty lines after a header', upTo('CREATE SCHEMA'), '\n', /empty lines/],
+  ['short lines after a header', upTo('CREATE ROLE'), 'y\n', /before its first database/],
+  ['lines in an open quote', `${upTo('CREATE SCHEMA')}'`, '\n', /longer than 16 MB/],
+])('1 GB of %s is refused within 2 s and 200 MB', async (_, start, filler, why) => {
+  const peak = join(folder, 'peak');
+  const hook = join(folder, 'peak.cjs');
+  const report = `require('fs').writeFileSync(${JSON.stringify(peak)}, String(process.resourceUsage().maxRSS))`;
+  writeFileSync(hook, `process.on('exit', () => ${report});`);
+  const args = ['--require', hook, cli, 'restore', gzipFile(start, filler, 1024), '--yes'];
+  const { code, stderr, ms } = await runCli(args, { command: process.execPath, env, timeoutMs: 20_000 });
+  expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(why) });
+  expect(Number(readFileSync(peak, 'utf8'))).toBeLessThan(200_000);
+  within(ms, 2_000);
+});
+
+test('a device is refused without being read', async () => {
+  expect(await runCli(['restore', '/dev/zero', '--yes'], { env })).toMatchObject({ code: 1 });
+});
+
+test('Ctrl+C ends the check of a large file', async () => {
+  const path = gzipFile(upTo('1\tä'), 'a row\n\n\n', 8192);
+  const child = spawn(process.execPath, [cli, 'restore', path, '--yes'], {
+    env: plainEnvironment(env),
+    stdio: 'ignore',
+  });
+  const exit = once(child, 'exit');
+  const descriptors = `/proc/${child.pid}/fd`;
+  const isOpen = () => readdirSync(descriptors).some((one) => readlinkSync(join(descriptors, one)) === path);
+  await eventually(() => isOpen() || null, 20_000);
+  const interruptedAt = performance.now();
+  child.kill('SIGINT');
+  expect(await exit).toEqual([130, null]);
+  within(performance.now() - interruptedAt, 1_000);
+});

@@ -1,0 +1,280 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { runCli } from '../../helpers/cli.ts';
+import { etcdService, lastingStack, patroniFile } from '../../helpers/foreign-stack.ts';
+import { cli, plainEnvironment } from '../../helpers/pty.ts';
+
+const project = 'restore-test';
+const stack = lastingStack(project, {
+  'compose.yaml': `
+services:${etcdService}
+  db:
+    image: paws-top/patroni
+    volumes: ["./patroni.yml:/patroni.yml:ro"]
+    tmpfs: ["/tmp:size=900m,mode=1777"]
+    ports: ["127.0.0.1::5432"]
+    command: [patroni, /patroni.yml]
+`,
+  'patroni.yml': patroniFile({ restapi: ', listen: "0.0.0.0:8008"' }).replace(
+    'loop_wait: 1',
+    'loop_wait: 1, postgresql: { parameters: { wal_level: logical, max_prepared_transactions: 2, max_wal_size: 64MB, min_wal_size: 32MB, wal_keep_size: 16MB } }',
+  ),
+});
+
+const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-'));
+const env = { XDG_STATE_HOME: join(folder, 'state') };
+const [large, small] = [join(folder, 'large.sql.gz'), join(folder, 'small.sql')];
+const paws = (...args: readonly string[]) => runCli([...args, '--project', project], { env });
+let port = 0;
+
+async function connect(database: string, user = 'postgres'): Promise<pg.Client> {
+  const client = new pg.Client({ host: '127.0.0.1', port, user, password: 'hidden1', database });
+  client.on('error', () => {}); // the swap ends sessions
+  await client.connect();
+  return client;
+}
+
+/** The first value of the last statement, on a new connection. */
+async function sql(database: string, ...statements: readonly string[]): Promise<unknown> {
+  const client = await connect(database);
+  try {
+    let value: unknown;
+    for (const text of statements) value = (await client.query({ text, rowMode: 'array' })).rows?.[0]?.[0];
+    return value;
+  } finally {
+    await client.end();
+  }
+}
+
+/** The database `observer` is in no backup, so sessions there survive a swap. */
+async function until(condition: string): Promise<void> {
+  const client = await connect('observer');
+  const deadline = Date.now() + 60_000;
+  try {
+    while ((await client.query(`select where ${condition}`)).rowCount === 0) {
+      if (Date.now() > deadline) throw new Error(`not within 60 s: ${condition}`);
+      await sleep(10);
+    }
+  } finally {
+    await client.end();
+  }
+}
+
+/** Keeps a database from being renamed or dropped until the returned function is called. */
+async function lockDatabase(name: string): Promise<() => Promise<void>> {
+  const client = await connect('observer');
+  await client.query(`begin; comment on database ${name} is 'locked'`);
+  return () => client.end();
+}
+
+function startRestore(...args: readonly string[]) {
+  const argv = [cli, 'restore', ...args, '--yes', '--project', project];
+  const child = spawn(process.execPath, argv, { env: plainEnvironment(env), stdio: 'ignore' });
+  const exit = once(child, 'exit');
+  return async (signal: NodeJS.Signals) => {
+    child.kill(signal);
+    return exit;
+  };
+}
+
+const temporary = `select datname as name from pg_database where datname like 'paws_top%'
+  union select rolname from pg_roles where rolname like 'paws_top%'`;
+const leftovers = () => sql('observer', `select count(*)::int from (${temporary}) as names`);
+const journal = (): readonly string[] =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) => /faults\/.*\.json$/.test(path));
+const running = (statement: string): string =>
+  `exists (select from pg_stat_activity where state = 'active' and query like '${statement}%')`;
+const blocked = (statement: string): string =>
+  `exists (select from pg_stat_activity where wait_event_type = 'Lock' and query like '${statement}%')`;
+
+/** Everything that a restore replaces, across two databases and the roles. */
+const state = async () => ({
+  rows: await sql('shop', 'select count(*)::int from orders'),
+  indexes: await sql('shop', "select count(*)::int from pg_indexes where tablename = 'orders'"),
+  note: await sql('postgres', 'select text from note'),
+  appLimit: await sql('observer', "select rolconnlimit from pg_roles where rolname = 'app'"),
+  hasAuditor: await sql('observer', "select to_regrole('auditor') is not null"),
+});
+const oldState = { rows: 3, indexes: 0, note: 'old', appLimit: 5, hasAuditor: false };
+const newState = { rows: 600_000, indexes: 2, note: 'new', appLimit: 50, hasAuditor: true };
+
+async function makeOld(): Promise<void> {
+  await sql('shop', 'drop table orders', 'create table orders as select generate_series(1, 3) as id');
+  await sql(
+    'postgres',
+    "update note set text = 'old'",
+    'alter role app connection limit 5',
+    'drop role if exists auditor',
+  );
+}
+
+beforeAll(async () => {
+  await stack.told(({ patroni }) => patroni?.writable === true, 100_000);
+  port = Number((await stack.compose('port', 'db', '5432')).split(':')[1]);
+  await sql(
+    'postgres',
+    "create role app login password 'hidden1' connection limit 50",
+    'create role auditor in role app',
+    'create database shop owner app',
+    "create table note as select 'new' as text",
+  );
+  await sql('shop', 'create table orders (id int primary key, name text)', 'create index on orders (name)');
+  expect(await paws('backup', small, '--read-only')).toMatchObject({ code: 0 });
+  await sql('shop', 'insert into orders select id, md5(id::text) from generate_series(1, 600000) as id');
+  expect(await paws('backup', large)).toMatchObject({ code: 0 });
+  await sql('postgres', 'create database observer');
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+async function expectClean(expected: typeof oldState): Promise<void> {
+  expect(await state()).toEqual(expected);
+  expect(await leftovers()).toBe(0);
+  expect(journal()).toEqual([]);
+}
+
+test.each([
+  ['while the databases are created', "exists (select from pg_roles where rolname = 'auditor')"],
+  ['during COPY', 'exists (select from pg_stat_progress_copy where tuples_processed > 100000)'],
+  ['while an index is built', running('CREATE INDEX')],
+])('SIGKILL %s leaves the old data', async (_, condition) => {
+  await makeOld();
+  const kill = startRestore(large);
+  await until(condition);
+  await kill('SIGKILL');
+  expect(await state()).toEqual({ ...oldState, hasAuditor: true });
+  expect(await paws('status')).toMatchObject({ code: 0 });
+  await expectClean(oldState);
+});
+
+test('SIGKILL between two renames leaves the old data, and the watchdog cleans up by itself', async () => {
+  await makeOld();
+  const unlock = await lockDatabase('postgres');
+  const kill = startRestore(large);
+  await until(blocked('ALTER DATABASE "postgres" RENAME'));
+  await kill('SIGKILL');
+  await until(`not exists (${temporary})`);
+  await unlock();
+  expect(await paws('status')).toMatchObject({ code: 0 });
+  await expectClean(oldState);
+});
+
+test('SIGKILL after the swap leaves the new data', async () => {
+  await makeOld();
+  const kill = startRestore(large);
+  await until("exists (select from pg_roles where rolname = 'auditor')");
+  const unlock = await lockDatabase(String(await sql('observer', `${temporary} order by name`)));
+  await until(blocked('DROP DATABASE'));
+  await kill('SIGKILL');
+  expect(await state()).toEqual(newState);
+  await unlock();
+  expect(await paws('status')).toMatchObject({ code: 0 });
+  await expectClean(newState);
+});
+
+test('Ctrl+C, or an error in the dump, leaves the old data open to clients', async () => {
+  await makeOld();
+  const kill = startRestore(large);
+  await until('exists (select from pg_stat_progress_copy where tuples_processed > 1000)');
+  expect(await kill('SIGINT')).toEqual([130, null]);
+  await expectClean(oldState);
+
+  const broken = join(folder, 'broken.sql');
+  const text = readFileSync(small, 'utf8').replace('USING btree', 'USING nothing');
+  writeFileSync(broken, text);
+  const line = text.split('\n').findIndex((one) => one.includes('USING nothing')) + 1;
+  expect(await paws('restore', broken, '--yes')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(new RegExp(`line ${line}: ERROR.*the old data is unchanged`)),
+  });
+  await expectClean(oldState);
+  await (await connect('shop', 'app')).end();
+});
+
+test('without room it needs consent, and an interrupted restore is reported until one completes', async () => {
+  await makeOld();
+  const fill = 'fallocate -l $(($(df -Pk /tmp | tail -1 | tr -s " " | cut -d " " -f 4) - 230000))k /tmp/filler';
+  await stack.compose('exec', '-T', 'db', 'sh', '-c', fill);
+  const makeRoom = () => stack.compose('exec', '-T', 'db', 'rm', '-f', '/tmp/filler');
+  onTestFinished(async () => void (await makeRoom()));
+  expect(await paws('restore', large, '--yes')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--in-place'),
+  });
+  await expectClean(oldState);
+
+  const kill = startRestore(large, '--in-place');
+  await until('exists (select from pg_stat_progress_copy where tuples_processed > 1000)');
+  await kill('SIGKILL');
+  await expect(connect('shop', 'app')).rejects.toMatchObject({ code: '53300' });
+  expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
+  expect(await paws('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('in-place restore') });
+
+  await makeRoom();
+  expect(await paws('restore', small, '--yes', '--in-place')).toMatchObject({ code: 0 });
+  await expectClean({ ...newState, rows: 0 });
+  await (await connect('shop', 'app')).end();
+  expect(await sql('observer', 'select count(*)::int from pg_db_role_setting')).toBe(0);
+  expect(await paws('status')).toMatchObject({ code: 0 });
+});
+
+test('properties, odd names and function bodies survive, whatever holds on to the old databases', async () => {
+  const odd = `Odd "db's" \\ ä`;
+  const quoted = pg.escapeIdentifier(odd);
+  const body = "\n\\connect shop\nGRANT CONNECT ON DATABASE shop TO app;\nCOPY x FROM stdin;\nit's";
+  await sql('postgres', 'drop database observer', `create database ${quoted} is_template true`);
+  await sql(odd, `create function f() returns text language sql as $f$select $$${body}$$$f$`, 'select lo_create(4711)');
+  await sql('shop', "create subscription feed connection 'host=127.0.0.1 port=1' publication p with (connect = false)");
+  for (const name of [quoted, 'shop', 'postgres']) {
+    await sql(
+      'template1',
+      `alter database ${name} connection limit 40`,
+      `alter database ${name} owner to app`,
+      `revoke temporary on database ${name} from public`,
+      `grant create on database ${name} to rep with grant option`,
+      `comment on database ${name} is 'two\nlines'`,
+      `alter database ${name} set search_path = "$user", "a,b", public`,
+      `alter role app in database ${name} set work_mem = '7MB'`,
+    );
+  }
+  await sql('template1', `alter database ${quoted} set default_transaction_read_only = on`);
+  const properties = `select json_agg(json_build_array(datname, datdba, datconnlimit, datistemplate, encoding, datcollate,
+    (select array_agg(item::text order by item::text) from unnest(datacl) as item), shobj_description(oid, 'pg_database'),
+    (select json_agg(setconfig order by setrole) from pg_db_role_setting where setdatabase = db.oid)) order by datname)
+    from pg_database as db`;
+  const before = await sql('postgres', properties);
+  const file = join(folder, 'properties.sql');
+  expect(await paws('backup', file)).toMatchObject({ code: 0 });
+
+  await sql('shop', 'alter database shop reset all', 'create table later ()');
+  await sql('shop', 'begin', "prepare transaction 'pending'");
+  expect(await paws('restore', file, '--yes')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('pending in shop'),
+  });
+  await sql('shop', "rollback prepared 'pending'", "select pg_create_logical_replication_slot('cdc', 'pgoutput')");
+  const consumer = new pg.Client(`postgres://postgres:hidden1@127.0.0.1:${port}/shop?replication=database`);
+  await consumer.on('error', () => {}).connect();
+  const streaming = consumer.query("START_REPLICATION SLOT cdc LOGICAL 0/0 (proto_version '1', publication_names 'p')");
+  const ended = streaming.catch((error: pg.DatabaseError) => error.code);
+  let isRestoring = true;
+  const clients = ['shop', 'shop', 'postgres', 'template1'].map(async (database) => {
+    while (isRestoring) await sql(database, 'select pg_sleep(1)').catch(() => {});
+  });
+  const restored = await paws('restore', file, '--yes');
+  isRestoring = false;
+  await Promise.all(clients);
+
+  expect(restored).toMatchObject({ code: 0, stdout: expect.stringMatching(/feed in shop.*cdc in shop/s) });
+  expect(await ended).toBe('57P01');
+  expect(await sql('postgres', properties)).toEqual(before);
+  expect(await sql(odd, 'select f() from pg_largeobject_metadata where oid = 4711')).toBe(body);
+  expect(await sql('shop', "select to_regclass('later')")).toBeNull();
+  expect(await sql('shop', 'select json_agg(subname) from pg_subscription')).toEqual(['feed']);
+  expect(await sql('postgres', 'select timeline_id from pg_control_checkpoint()')).toBe(1);
+});
