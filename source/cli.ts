@@ -34,6 +34,8 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
   const { command, words } = said;
+  if ((said.flags.sslmode ?? said.flags.sslrootcert) !== undefined)
+    await (await import('./commands/ssl-flags.ts')).applySslFlags(said.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
   const flags = await (await import('./commands/hosts.ts')).withHosts(said.flags, command, env, loadScreen);
   const left = command === 'heal' ? [] : await leftBehind(flags, command !== null || !screenful);
@@ -100,7 +102,7 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
 }
 
 async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
-  const monitor = await watching({ ...flags, project: projectOf(flags) });
+  const monitor = await watching({ ...flags, project: projectOf(flags) }, { ignoresJournal: true });
   const { up } = await (flags.swarm ? import('./commands/swarm/up.ts') : import('./commands/stack/up.ts'));
   return up({
     ...changing(flags),
@@ -181,7 +183,9 @@ const restore = withMeans(async () => (await import('./commands/stack/restore.ts
 /** A monitor for drills: it asks twice as often as the screen's, with a deadline that a busy machine keeps. */
 async function drillWatch(flags: Flags): Promise<Watch> {
   const { watchOf } = await import('./commands/drill/ground.ts');
-  return watchOf(await watching({ ...flags, interval: Math.min(flags.interval, 500) }, { deadlineMs: 900 }));
+  return watchOf(
+    await watching({ ...flags, interval: Math.min(flags.interval, 500) }, { deadlineMs: 900, ignoresJournal: true }),
+  );
 }
 
 async function heal(flags: Flags): Promise<number> {

@@ -44,6 +44,8 @@ export const globalFlags = [
   'cluster',
   'config',
   'host',
+  'sslmode',
+  'sslrootcert',
   'composeFile',
   'interval',
   'readOnly',

@@ -205,6 +205,17 @@ export const machineAilments: readonly AilmentCase[] = [
     'fs.inotify.max_user_watches',
     /^1024, and 8192/,
   ),
+  one(
+    'machine.unverified-connection',
+    'a password goes to another machine',
+    {
+      ...healthyMachine,
+      unverified: [{ member: 'db', target: 'PostgreSQL of db', address: 'db:5432', mode: null, hasPassword: true }],
+    },
+    'warning',
+    'db',
+    /PostgreSQL of db .* password/,
+  ),
   one('machine.clock', 'the engine lags', onEngine({ skewMs: -4_200 }), 'warning', null, /^it is 4 s behind$/),
   one('machine.clock', 'the machine has slept', onEngine({ skewMs: -5_400_000 }), 'bad', null, /^it is 1h behind$/),
   one(

@@ -1,3 +1,5 @@
+import { redactLoggedSql } from '../../base/redact/log-line.ts';
+
 /** Takes out of a line what a container knows as a secret, and what stands where secrets stand. */
 export function masker(env: Readonly<Record<string, string>>): (line: string) => string {
   const secrets = Object.entries(env)
@@ -5,7 +7,7 @@ export function masker(env: Readonly<Record<string, string>>): (line: string) =>
     .map(([, value]) => value);
   return (line) =>
     secrets
-      .reduce((masked, secret) => masked.replaceAll(secret, '***'), line)
+      .reduce((masked, secret) => masked.replaceAll(secret, '***'), redactLoggedSql(line))
       .replace(/(:\/\/[^\s:@/]*):[^\s@/]+@/g, '$1:***@')
       .replace(/\b((?:requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+)\S+/gi, '$1***')
       .replace(/\b(password["']?\s*[=:]\s*)\S+/gi, '$1***')

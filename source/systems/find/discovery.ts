@@ -1,3 +1,4 @@
+import { hostOf } from '../../base/members.ts';
 import { displayName, replicaNamer } from '../../base/replicas.ts';
 import {
   byName,
@@ -7,7 +8,8 @@ import {
   type System,
   serviceAt,
 } from '../../base/topology.ts';
-import type { ProjectFile } from '../../engine/project-file.ts';
+import { isShipped } from '../../engine/compose/shipped.ts';
+import type { ProjectFile, Settings, SslSettings } from '../../engine/project-file.ts';
 import type { Access, ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
 import type { System as Finds } from '../system.ts';
 import { systems } from '../systems.ts';
@@ -19,9 +21,12 @@ import { doorOf } from './doors.ts';
 import { endpointOf } from './endpoints.ts';
 import { nobody } from './finding.ts';
 import { withLent } from './lent.ts';
+import { memberPolicies } from './member-policies.ts';
 import { type Networked, networksOf } from './network.ts';
 import { besides } from './recognise.ts';
-import { asSaid, doorSaid } from './said.ts';
+import { asSaid, doorSaid, saidAs } from './said.ts';
+import { unreadServers } from './server-trust.ts';
+import { usesTls, withPolicy } from './ssl-policy.ts';
 
 /** What should be there, so that what is not can be shown as missing. The caller remembers it. */
 export type Roster = {
@@ -61,6 +66,8 @@ export async function discover(
         system: role,
         name: called,
         said: role === main ? doorSaid(said, details) : {},
+        settings: said === null || role !== main ? undefined : saidAs(said, details)?.settings,
+        defaults: said?.ssl,
       });
       if (reached === null) return;
       const { way, place } = reached;
@@ -116,10 +123,14 @@ async function reach(
     system,
     name,
     said,
+    settings,
+    defaults,
   }: {
     readonly system: System;
     readonly name: string;
     readonly said: ReturnType<typeof doorSaid>;
+    readonly settings: Settings | undefined;
+    readonly defaults: SslSettings | undefined;
   },
 ): Promise<{ readonly way: Access; readonly place: Found } | null> {
   const { find }: Finds = systems[system];
@@ -133,21 +144,34 @@ async function reach(
   const postgres = own === undefined ? undefined : asSaid(own, said.postgres);
   const { machine } = engine.hosts?.of(details.container.id) ?? engine;
   const aliases = aliasesOf(system, details, config, [machine.name, 'host.docker.internal', ...machine.addresses]);
+  const hasTls = Boolean(door?.tls);
+  const policies = await memberPolicies({
+    find,
+    settings,
+    defaults,
+    hasTls,
+    servers: config === outer ? await unreadServers(find, outer) : config.servers,
+    // A published port or a tunnel is not the address that the certificate was issued for.
+    hostNames: [...new Set([...aliases.map(hostOf), 'localhost', '127.0.0.1'])],
+    isShipped: isShipped(details.labels),
+  });
+  const isSecured = usesTls(policies.own, hasTls);
+  const port = (isSecured && settings?.port === undefined ? door?.tlsPort : undefined) ?? door?.port;
   const way: Access = {
     member: { name, system, container: details.container.name, aliases },
-    endpoint: door && (await endpointOf(engine, details, door.port)),
+    endpoint: port === undefined ? null : withPolicy(await endpointOf(engine, details, port), policies.own),
     credentials: door?.credentials ?? nobody,
     postgres:
       postgres === undefined
         ? null
         : {
-            endpoint: await endpointOf(engine, details, postgres.port),
+            endpoint: withPolicy(await endpointOf(engine, details, postgres.port), policies.postgres),
             credentials: postgres.credentials,
             database: postgres.database,
             ...(config.certificates?.postgres === undefined ? {} : { certificate: config.certificates.postgres }),
           },
     // It may be said that there is TLS, and not with which certificate.
-    tls: door?.tls === true ? (config.certificates?.own ?? true) : (door?.tls ?? false),
+    tls: isSecured && (config.certificates?.own ?? true),
     ...(door?.path === undefined ? {} : { path: door.path }),
     ...(door?.told === undefined ? {} : { told: door.told }),
   };

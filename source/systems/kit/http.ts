@@ -1,7 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import type { Endpoint, Tls } from '../../engine/types.ts';
-import { failure, messageOf } from './failures.ts';
+import { failure, messageOf, tlsFailure } from './failures.ts';
 import { tlsOptions } from './tls.ts';
 
 export type JsonAnswer = { readonly status: number; readonly body: unknown };
@@ -81,7 +81,9 @@ export function openJsonClient(
       running.add(outgoing);
       outgoing.once('close', () => running.delete(outgoing));
       outgoing.on('error', (error) =>
-        reject(isParseError(error) ? failure('garbage', subject, error, 'not HTTP') : error),
+        reject(
+          isParseError(error) ? failure('garbage', subject, error, 'not HTTP') : (tlsFailure(subject, error) ?? error),
+        ),
       );
       outgoing.end(text);
     });

@@ -1,8 +1,7 @@
-import { absolute, firstOf, type MemberConfig, parseYaml, textAt, textsAt } from '../find/config.ts';
+import { type MemberConfig, textAt, textsAt } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import { portOf, wholeNumber } from '../find/ports.ts';
-
-const usualFiles = ['/etc/patroni/patroni.yml', '/etc/patroni.yml', '/home/postgres/postgres.yml'];
+import { patroniServerFiles, readPatroniConfig } from './find-files.ts';
 
 /** Patroni, also in Spilo, whose names are in its configure_spilo.py. */
 export const patroniFinding: Finding = {
@@ -15,13 +14,7 @@ export const patroniFinding: Finding = {
   ports: [8008, 5432],
 
   readsEnvironment: true,
-  async file({ args, env }, read) {
-    const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
-    if (inline) return parseYaml(inline);
-    const named = [...args.filter((word) => /\.ya?ml$/.test(word)), env.PATRONI_CONFIG_FILE].flatMap(absolute);
-    const isSettled = Boolean(env.PATRONI_SUPERUSER_PASSWORD || env.PGPASSWORD_SUPERUSER);
-    return parseYaml(await firstOf(named.length > 0 ? named : isSettled ? [] : usualFiles, read));
-  },
+  file: readPatroniConfig,
   names: ({ env, file }) => [
     env.PATRONI_NAME ?? textAt(file, 'name'),
     hostOf(env.PATRONI_RESTAPI_CONNECT_ADDRESS ?? textAt(file, 'restapi', 'connect_address')),
@@ -69,6 +62,7 @@ export const patroniFinding: Finding = {
             : { cert: server('ssl_cert_file'), key: server('ssl_key_file') },
     };
   },
+  serverFiles: patroniServerFiles,
   door({ env, file }) {
     const password =
       env.PATRONI_RESTAPI_PASSWORD ?? textAt(file, 'restapi', 'authentication', 'password') ?? env.RESTAPI_PASSWORD;

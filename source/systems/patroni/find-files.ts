@@ -1,0 +1,80 @@
+import { posix } from 'node:path';
+import { absolute, firstOf, type MemberConfig, parseYaml, type ReadFile, textAt } from '../find/config.ts';
+import type { Finding } from '../find/finding.ts';
+
+type Tree = NonNullable<MemberConfig['file']>;
+
+const usualFiles = ['/etc/patroni/patroni.yml', '/etc/patroni.yml', '/home/postgres/postgres.yml'];
+const isYaml = (name: string): boolean => /\.ya?ml$/.test(name);
+
+/** Patroni's configuration: a file, or the YAML files of a folder in alphabetical order (patroni/config.py, _load_config_path). */
+export const readPatroniConfig: Finding['file'] = async ({ args, env }, read) => {
+  const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
+  if (inline) return parseYaml(inline);
+  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(absolute);
+  const named = paths.filter(isYaml);
+  if (named.length > 0) return parseYaml(await firstOf(named, read));
+  for (const folder of paths) {
+    const names = ((await read.list?.(folder)) ?? []).filter(isYaml).sort();
+    const trees = await Promise.all(names.map(async (name) => parseYaml(await read(posix.join(folder, name)))));
+    if (trees.length > 0) return trees.reduce<Tree>((merged, tree) => patch(merged, tree ?? {}), {});
+  }
+  const isSettled = Boolean(env.PATRONI_SUPERUSER_PASSWORD || env.PGPASSWORD_SUPERUSER);
+  return parseYaml(await firstOf(isSettled ? [] : usualFiles, read));
+};
+
+const isTree = (value: unknown): value is Tree => typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Mappings are merged, other values are replaced, and null removes a key (patroni/utils.py, patch_config). */
+function patch(base: Tree, change: Tree): Tree {
+  const changed = Object.entries(change).map(([key, value]) => {
+    const old = base[key];
+    return [key, isTree(old) && isTree(value) ? patch(old, value) : value] as const;
+  });
+  return Object.fromEntries(
+    Object.entries({ ...base, ...Object.fromEntries(changed) }).filter(([, value]) => value !== null),
+  );
+}
+
+const isOn = (value: string | null): boolean => /^(on|true|yes|1)$/i.test(value ?? '');
+
+/** The certificates of the REST API and of PostgreSQL (Patroni's manual, "YAML Configuration Settings"). */
+export const patroniServerFiles: NonNullable<Finding['serverFiles']> = async ({ env, file }, read) => {
+  const at = (section: string, name: string) =>
+    env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
+  const superuser = (name: string) =>
+    env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ?? textAt(file, 'postgresql', 'authentication', 'superuser', name);
+  const dataFolder = at('postgresql', 'data_dir');
+  const running = await readSslParameters(at('postgresql', 'config_dir') ?? dataFolder, read);
+  // `bootstrap.dcs` is only how the cluster began; postgresql.conf has what Patroni applied since.
+  const parameter = (name: string) =>
+    textAt(file, 'postgresql', 'parameters', name) ??
+    (running === null ? textAt(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name) : textAt(running, name));
+  const inDataFolder = (path: string | null) =>
+    path === null || path.startsWith('/') || dataFolder === null ? path : posix.join(dataFolder, path);
+  const rootCert = superuser('sslrootcert');
+  const isVerified = superuser('sslmode')?.startsWith('verify-') === true;
+  return {
+    own: !at('restapi', 'certfile')
+      ? null
+      : {
+          cert: at('restapi', 'certfile'),
+          clientCa: at('restapi', 'cafile'),
+          serverCa: isOn(at('ctl', 'insecure')) ? null : at('ctl', 'cacert'),
+        },
+    postgres: isOn(parameter('ssl'))
+      ? {
+          cert: inDataFolder(parameter('ssl_cert_file') ?? 'server.crt'),
+          clientCa: inDataFolder(parameter('ssl_ca_file')) ?? rootCert,
+          serverCa: isVerified ? rootCert : null,
+        }
+      : null,
+  };
+};
+
+/** Patroni writes each parameter as `name = 'value'` (patroni/postgresql/config.py, ConfigWriter). */
+async function readSslParameters(folder: string | null, read: ReadFile): Promise<Tree | null> {
+  const text = await firstOf(absolute(folder && posix.join(folder, 'postgresql.conf')), read);
+  if (text === null) return null;
+  return Object.fromEntries([...text.matchAll(/^(ssl\w*) = '(.*)'$/gm)].map(([, name, value]) => [name, value]));
+}

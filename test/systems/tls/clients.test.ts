@@ -1,0 +1,127 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { System } from '../../../source/base/topology.ts';
+import type { Access, SslPolicy } from '../../../source/engine/types.ts';
+import { openProbe, type Question } from '../../../source/monitor/probes.ts';
+import { openEtcdGateway } from '../../../source/systems/etcd/ask/gateway.ts';
+import { changePatroni } from '../../../source/systems/patroni/actions/rest.ts';
+import { certificatesFor } from '../../helpers/certificates.ts';
+import { accessTo } from '../fake-server.ts';
+
+const own = certificatesFor('db.example');
+const trusted = [own['ca.pem'] ?? ''];
+const other = [certificatesFor()['ca.pem'] ?? ''];
+
+/** A TLS server that records what it decrypts and then hangs up. `answer` is its reply to PostgreSQL's SSLRequest. */
+async function startWitness(answer: 'S' | 'N' | null, reply = '') {
+  const received: Buffer[] = [];
+  const sockets: Socket[] = [];
+  const record = (socket: Socket) =>
+    socket.on('error', () => {}).on('data', (chunk: Buffer) => received.push(chunk) && socket.end(reply));
+  const secure = (socket: Socket) =>
+    record(
+      new TLSSocket(socket, {
+        isServer: true,
+        cert: own['node.pem'],
+        key: own['node.key'],
+        ALPNProtocols: ['h2', 'http/1.1'],
+      }),
+    );
+  const server = createServer((socket) => {
+    sockets.push(socket.on('error', () => {}));
+    if (answer === null) secure(socket);
+    else socket.once('data', () => socket.write(answer) && (answer === 'S' ? secure : record)(socket));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return {
+    port: (server.address() as AddressInfo).port,
+    /** Everything that arrived before the client left. */
+    async received(): Promise<string> {
+      await expect.poll(() => sockets.every(({ destroyed }) => destroyed)).toBe(true);
+      return Buffer.concat(received).toString();
+    },
+  };
+}
+
+function secured(port: number, system: System, ssl: SslPolicy): Access {
+  const endpoint = { via: 'published', host: '127.0.0.1', port, ssl } as const;
+  const credentials = { username: 'admin', password: 'a secret' };
+  return accessTo(port, system, {
+    endpoint,
+    credentials,
+    tls: true,
+    postgres: { endpoint, credentials, database: 'postgres' },
+  });
+}
+
+const probe = (question: Question) => async (access: Access) => {
+  const opened = await openProbe(question, access, 10_000);
+  return opened.ask().finally(() => opened.close());
+};
+async function callGateway(access: Access): Promise<unknown> {
+  const gateway = openEtcdGateway(access);
+  return gateway.call('/v3/kv/range', {}, 10_000).finally(() => gateway.close());
+}
+const patchConfig = (access: Access) => changePatroni(access, { method: 'PATCH', path: '/config', body: {} }, 10_000);
+
+describe.each<[string, System, 'S' | null, (access: Access) => Promise<unknown>]>([
+  ['PostgreSQL', 'patroni', 'S', probe('postgres')],
+  ['PgBouncer', 'pgbouncer', 'S', probe('pgbouncer')],
+  ['the Patroni probe', 'patroni', null, probe('patroni')],
+  ['a Patroni action', 'patroni', null, patchConfig],
+  ['etcd over gRPC', 'etcd', null, probe('etcd')],
+  ["etcd's gateway", 'etcd', null, callGateway],
+  ['Redis', 'redis', null, probe('redis')],
+  ['Sentinel', 'sentinel', null, probe('sentinel')],
+  ['HAProxy', 'haproxy', null, probe('haproxy')],
+])('%s', (_, system, answer, connect) => {
+  test.each<[string, SslPolicy, RegExp]>([
+    ['another CA', { mode: 'verify-ca', ca: other, hostNames: [] }, /sslrootcert/],
+    ['no CA', { mode: 'verify-ca', ca: [], hostNames: [] }, /sslrootcert/],
+    ['another name', { mode: 'verify-full', ca: trusted, hostNames: ['x.example'] }, /db\.example.*x\.example/],
+  ])('sends nothing to a server when it expects %s', async (_, ssl, message) => {
+    const witness = await startWitness(answer);
+    await expect(connect(secured(witness.port, system, ssl))).rejects.toMatchObject({
+      kind: 'precondition',
+      message: expect.stringMatching(message),
+    });
+    expect(await witness.received()).toBe('');
+  });
+
+  test.each<SslPolicy>([
+    { mode: 'require', hostNames: [] },
+    { mode: 'verify-ca', ca: trusted, hostNames: ['x.example'] },
+    { mode: 'verify-full', ca: trusted, hostNames: ['x.example', 'db.example'] },
+  ])('talks to a server that passes $mode', async (ssl) => {
+    const witness = await startWitness(answer);
+    await connect(secured(witness.port, system, ssl)).catch(() => 'the witness hangs up');
+    expect(await witness.received()).not.toBe('');
+  });
+});
+
+test.each(['require', 'verify-ca', 'verify-full'] as const)('%s does not fall back to plaintext', async (mode) => {
+  const witness = await startWitness('N');
+  const access = secured(witness.port, 'patroni', { mode, hostNames: [] });
+  await expect(probe('postgres')(access)).rejects.toMatchObject({ kind: 'precondition' });
+  expect(await witness.received()).toBe('');
+});
+
+test.each([
+  ['Access is denied', /Access is denied.*restapi\.allowlist/],
+  ['client certificate required', /client certificate required.*ctl\.certfile/],
+  ['<html>Forbidden</html>', /HTTP 403$/],
+])('a 403 with "%s" does not blame the password', async (body, message) => {
+  const witness = await startWitness(null, `HTTP/1.0 403 Forbidden\r\n\r\n${body}`);
+  await expect(patchConfig(secured(witness.port, 'patroni', { mode: 'require', hostNames: [] }))).rejects.toMatchObject(
+    {
+      kind: 'rejected',
+      message: expect.stringMatching(message),
+    },
+  );
+});

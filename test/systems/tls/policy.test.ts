@@ -1,0 +1,193 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { StackError } from '../../../source/base/errors.ts';
+import { defaultPasswords } from '../../../source/doctor/checks-containers-passwords.ts';
+import { findUnverified } from '../../../source/doctor/checks-tls.ts';
+import { masker } from '../../../source/engine/compose/masker.ts';
+import { thisMachine } from '../../../source/engine/machine.ts';
+import { parseProjectFile } from '../../../source/engine/project-file.ts';
+import type { Access, ContainerDetails, Endpoint, Engine } from '../../../source/engine/types.ts';
+import { discover } from '../../../source/systems/find/discovery.ts';
+import { listedStack } from '../../../source/systems/find/listed.ts';
+import { throughProxy } from '../../../source/systems/find/ssl-policy.ts';
+import { redisFinding } from '../../../source/systems/redis/find.ts';
+import { containerWith } from '../../engine/containers.ts';
+import { certificatesFor } from '../../helpers/certificates.ts';
+import { accessTo } from '../fake-server.ts';
+
+const { 'ca.pem': ca = '', 'node.pem': cert = '' } = certificatesFor();
+const { 'ca.pem': clientCa = '' } = certificatesFor();
+const folder = mkdtempSync(join(tmpdir(), 'paws-top-policy-'));
+const caFile = join(folder, 'ca.pem');
+writeFileSync(caFile, ca);
+writeFileSync(join(folder, 'empty.pem'), '');
+afterAll(() => rmSync(folder, { recursive: true }));
+afterEach(() => void vi.unstubAllEnvs());
+
+type Env = Readonly<Record<string, string>>;
+const describePort = (endpoint: Endpoint | null | undefined): string =>
+  `${endpoint?.ssl?.mode ?? 'default'}${endpoint?.ssl?.ca?.length ? '+ca' : ''}`;
+/** `own port, TLS or plain / PostgreSQL`. */
+const describeAccess = (access: Access | undefined): string =>
+  `${describePort(access?.endpoint)} ${access?.tls ? 'tls' : 'plain'}${access?.postgres ? ` / ${describePort(access.postgres.endpoint)}` : ''}`;
+
+async function listed(text: string, env: Env = {}): Promise<Access | undefined> {
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  return (await listedStack(await parseProjectFile(text, join(folder, 'stack.yaml'), {}))).access[0];
+}
+
+const patroni = (more = '') => `patroni: { members: [10.0.0.1]${more} }`;
+test.each<[string, Env, string]>([
+  [patroni(), {}, 'default plain / default'],
+  [patroni(', sslrootcert: ca.pem'), {}, 'verify-ca+ca tls / verify-ca+ca'],
+  [patroni(', sslrootcert: ca.pem, sslmode: require'), {}, 'verify-ca+ca tls / verify-ca+ca'],
+  [patroni(', sslrootcert: ca.pem, sslmode: verify-full, tls: false'), {}, 'disable plain / verify-full+ca'],
+  [patroni(', postgres: { sslrootcert: ca.pem }'), {}, 'default plain / verify-ca+ca'],
+  [patroni(', sslrootcert: system'), {}, 'verify-full+ca tls / verify-full+ca'],
+  [`sslrootcert: ca.pem\n${patroni()}`, {}, 'prefer+ca plain / verify-ca+ca'],
+  [`sslmode: require\n${patroni(', postgres: { sslmode: disable }')}`, {}, 'require tls / disable'],
+  [patroni(), { PGSSLMODE: 'verify-full', PGSSLROOTCERT: caFile }, 'default plain / verify-full+ca'],
+  [patroni(', sslmode: prefer'), { PGSSLMODE: 'require' }, 'prefer plain / prefer'],
+  [patroni(', sslmode: disable'), { PAWS_TOP_SSLMODE: 'require' }, 'require tls / require'],
+  ['pgbouncer: [10.0.0.1]', { PGSSLROOTCERT: caFile }, 'verify-ca+ca tls'],
+  ['redis: ["rediss://10.0.0.1"]', { PGSSLROOTCERT: caFile }, 'default tls'],
+  ['redis: ["rediss://10.0.0.1"]', { PAWS_TOP_SSLROOTCERT: caFile }, 'verify-ca+ca tls'],
+])('%j with %j is %s', async (text, env, expected) => {
+  expect(describeAccess(await listed(text, env))).toBe(expected);
+});
+
+test.each<[string, Env]>([
+  [patroni(', sslrootcert: missing.pem'), {}],
+  [patroni(', sslrootcert: empty.pem'), {}],
+  [patroni(', sslrootcert: system, sslmode: verify-ca'), {}],
+  [patroni(), { PGSSLMODE: 'verify' }],
+])('%j with %j is refused', async (text, env) => {
+  await expect(listed(text, env)).rejects.toMatchObject({ kind: 'usage' });
+});
+
+function engineWith(files: Env | null, more: Partial<Engine> = {}): Engine {
+  const readFile = async (_: string, path: string) => {
+    if (files === null) throw new StackError('timeout', 'the engine did not answer');
+    return files[path] ?? Promise.reject(new StackError('rejected', 'no such file'));
+  };
+  return {
+    address: 'unix:///x',
+    local: true,
+    machine: thisMachine(),
+    listening: async () => [],
+    readFile,
+    ...more,
+  } as Engine;
+}
+
+async function discovered(command: string, files: Env | null, more: Partial<ContainerDetails> = {}) {
+  const networks = [{ name: 'net', address: '172.30.0.2', aliases: ['db'] }];
+  const details = containerWith({ argv: command.split(' '), networks, ...more });
+  const engine = engineWith(files && { '/ca': ca, '/client-ca': clientCa, '/cert': cert, ...files });
+  return (await discover(engine, [details], { project: null })).access[0];
+}
+
+const redis = 'redis-server --tls-port 6380 --tls-cert-file /cert --tls-ca-cert-file';
+const etcd = 'etcd --listen-client-urls https://0.0.0.0:2379 --cert-file /cert';
+const postgres = (more: string) => ({ '/p.yml': `postgresql: { data_dir: /data, ${more} }` });
+const bootstrap = {
+  '/p.yml': `postgresql: { data_dir: /data }
+bootstrap: { dcs: { postgresql: { parameters: { ssl: on, ssl_cert_file: /cert, ssl_ca_file: /ca } } } }`,
+};
+const pgbouncer = '[pgbouncer]\nclient_tls_sslmode = require\nclient_tls_cert_file = /cert\nclient_tls_ca_file = /ca';
+test.each<[string, string, Env | null, string]>([
+  ['Redis', `${redis} /ca --port 0`, {}, 'verify-ca+ca tls'],
+  ['Redis with a CA for clients only', `${redis} /client-ca --port 0`, {}, 'default tls'],
+  ['Redis whose files cannot be read', `${redis} /ca --port 0`, null, 'verify-ca tls'],
+  ['Redis with a plaintext port too', `${redis} /ca`, {}, 'prefer+ca plain'],
+  ['Sentinel', `${redis} /ca --port 0 --sentinel`, {}, 'verify-ca+ca tls'],
+  ['etcd', `${etcd} --trusted-ca-file /ca`, {}, 'verify-ca+ca tls'],
+  ['etcd without a CA', etcd, {}, 'default tls'],
+  [
+    'Patroni',
+    'patroni /p.yml',
+    { '/p.yml': 'restapi: { certfile: /cert, cafile: /ca }' },
+    'verify-ca+ca tls / default',
+  ],
+  [
+    'Patroni with a CA for its own client',
+    'patroni /p.yml',
+    { '/p.yml': 'restapi: { certfile: /cert }\nctl: { cacert: /client-ca }' },
+    'verify-ca+ca tls / default',
+  ],
+  [
+    'PostgreSQL with files in its data directory',
+    'patroni /p.yml',
+    { ...postgres('parameters: { ssl: on, ssl_ca_file: root.crt }'), '/data/root.crt': ca, '/data/server.crt': cert },
+    'default plain / verify-ca+ca',
+  ],
+  ['PostgreSQL by its bootstrap section', 'patroni /p.yml', bootstrap, 'default plain / verify-ca+ca'],
+  [
+    'PostgreSQL whose TLS was turned off later',
+    'patroni /p.yml',
+    { ...bootstrap, '/data/postgresql.conf': "ssl = 'False'\n" },
+    'default plain / default',
+  ],
+  ['PgBouncer', 'pgbouncer /b.ini', { '/b.ini': pgbouncer }, 'verify-ca+ca tls'],
+  [
+    'HAProxy',
+    'haproxy -f /h.cfg',
+    { '/h.cfg': 'listen stats\n bind :8404 ssl crt /cert ca-file /ca\n stats enable' },
+    'verify-ca+ca tls',
+  ],
+])("the member's own configuration decides for %s", async (_, command, files, expected) => {
+  expect(describeAccess(await discovered(command, files))).toBe(expected);
+});
+
+test("a mode that requires TLS moves to the TLS port and accepts the container's names", async () => {
+  vi.stubEnv('PAWS_TOP_SSLMODE', 'verify-full');
+  expect((await discovered(`${redis} /ca`, {}))?.endpoint).toMatchObject({
+    port: 6380,
+    ssl: { mode: 'verify-full', ca: [ca], hostNames: expect.arrayContaining(['db', '172.30.0.2']) },
+  });
+});
+
+test("a connection through a proxy is verified with its servers' CAs", async () => {
+  const server = await listed(patroni(', sslrootcert: ca.pem, sslmode: verify-full'));
+  const proxy = accessTo(5000, 'haproxy');
+  expect(throughProxy(proxy.endpoint, proxy, server ? [server] : [])?.ssl).toEqual({
+    mode: 'verify-full',
+    ca: [ca],
+    hostNames: ['10.0.0.1', 'haproxy1'],
+  });
+});
+
+test.each<[string, readonly string[]]>([
+  ['patroni: { members: { a: 203.0.113.1 } }', ['203.0.113.1:8008', '203.0.113.1:5432']],
+  ['patroni: { members: { a: 203.0.113.1 }, sslmode: require }', ['203.0.113.1:8008', '203.0.113.1:5432']],
+  ['patroni: { members: { a: 203.0.113.1 }, postgres: { sslrootcert: ca.pem } }', ['203.0.113.1:8008']],
+  ['patroni: { members: { a: 203.0.113.1 }, sslrootcert: ca.pem }', []],
+  ['patroni: { members: { a: 127.0.0.2 } }', []],
+  ['patroni: { members: { a: localhost } }', []],
+])('of %j the doctor warns of %j', async (text, expected) => {
+  const access = await listed(text);
+  expect(findUnverified(engineWith({}), access ? [access] : [], []).map(({ address }) => address)).toEqual(expected);
+});
+
+test.each<[string, Endpoint['via'], string, number]>([
+  ['unix:///x', 'address', '172.30.0.2', 0],
+  ['tcp://203.0.113.1:2375', 'published', '203.0.113.1', 1],
+  ['tcp://203.0.113.1:2375', 'exec', '127.0.0.1', 1],
+  ['https://203.0.113.1:2376', 'exec', '127.0.0.1', 0],
+  ['ssh://far', 'ssh', '127.0.0.1', 0],
+])('a container on %s, reached by %s at %s, causes %i warnings', (address, via, host, count) => {
+  const access = accessTo(1, 'redis', { endpoint: { via, host, port: 1 }, postgres: null });
+  const engine = engineWith({}, { address, local: address.startsWith('unix') });
+  expect(findUnverified(engine, [access], [])).toHaveLength(count);
+});
+
+test("Valkey's primaryauth and primaryuser are found, masked and warned of", () => {
+  const file = { replicaof: 'cache1 6379', primaryauth: 'hidden', primaryuser: 'copier' };
+  expect(redisFinding.knows?.({ args: [], env: {}, file })).toEqual([
+    { system: 'redis', at: ['cache1:6379'], credentials: { username: 'copier', password: 'hidden' } },
+  ]);
+  expect(masker({})(">>> 'primaryauth hidden extra'")).not.toContain('hidden');
+  expect(defaultPasswords(containerWith({ argv: ['valkey-server', '--primaryauth', 'changeme'] }))).toHaveLength(1);
+});
