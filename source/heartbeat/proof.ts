@@ -5,31 +5,43 @@ import type { Answer } from '../systems/kit/drills/ledger-store.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-/** Who hangs longer is worth the wait; a busy machine answers by then. */
-const patienceMs = 5_000;
+/** Long enough for a busy machine to answer. */
+const timeoutMs = 5_000;
 
-/**
- * One write to who leads, for a single report; it leaves nothing behind. null: it could not be sent, which says nothing of
- * others' writes.
- */
+type Write = { readonly since: number; readonly answer: Promise<Answer> };
+/** Writes that have no answer yet, by member. Each holds a server process, so it is waited for again instead of repeated. */
+const pending = new Map<string, Write>();
+
+/** Sends one test write that leaves nothing behind. null: it could not be sent, which says nothing about other clients' writes. */
 export async function prove(way: Access): Promise<Beat | null> {
   const open = await (systems[way.member.system] as System).writes?.prove?.();
   if (open === undefined || (way.postgres ?? way).endpoint === null) return null;
-  const client = open(way);
-  const since = Date.now();
   const member = way.member.name;
-  let stop = (): void => {};
-  const late = new Promise<Answer>((resolve) => {
-    stop = countdown(patienceMs, () => resolve({ outcome: 'indeterminate', why: 'no answer' }));
-  });
+  const key = `${way.member.system} ${member}`;
+  const timeout = Promise.withResolvers<Answer>();
+  const stop = countdown(timeoutMs, () => timeout.resolve({ outcome: 'indeterminate', why: 'no answer' }));
   try {
-    // Without a connection nothing was sent: what is wrong there is told by those who ask.
-    const ready = await Promise.race([client.ready().catch(() => null), late]);
-    if (ready !== true) return null;
-    const answer = await Promise.race([client.write(), late]);
-    return answer.outcome === 'acked' ? { member, since: null, why: null } : { member, since, why: answer.why };
+    let write = pending.get(key);
+    if (write === undefined) {
+      const since = Date.now();
+      const client = open(way);
+      // The member's own probe reports a failed connection.
+      if ((await Promise.race([client.ready().catch(() => null), timeout.promise])) !== true) {
+        client.close();
+        return null;
+      }
+      const answer = client.write().finally(() => {
+        pending.delete(key);
+        client.close();
+      });
+      write = { since, answer };
+      pending.set(key, write);
+    }
+    const answer = await Promise.race([write.answer, timeout.promise]);
+    return answer.outcome === 'acked'
+      ? { member, since: null, why: null }
+      : { member, since: write.since, why: answer.why };
   } finally {
     stop();
-    client.close();
   }
 }

@@ -268,7 +268,11 @@ export function createMonitor(options: MonitorOptions): Monitor {
       await round();
       late.now();
     },
-    prove: () => heartbeat.prove(store.get()?.report ?? null).then(stranded.looked),
+    async prove() {
+      await heartbeat.prove(store.get()?.report ?? null);
+      await stranded.looked();
+      publish([]);
+    },
     sampleOnly(names) {
       wanted = names;
     },

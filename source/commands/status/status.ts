@@ -50,22 +50,32 @@ async function once(monitor: Monitor): Promise<Report> {
 const ratesMs = 250;
 const againMs = 900;
 
-/** Resolves with the first report that is ok, or with the last one when the time is over. */
+/** Resolves with the first report that is ok after a test write, or with the last one when the time is over. */
 async function untilOk(monitor: Monitor, waitMs: number): Promise<Report> {
-  monitor.start();
-  await new Promise<void>((resolve) => {
-    const timer = setTimeout(finish, waitMs);
-    const unsubscribe = monitor.store.subscribe(() => {
-      if (monitor.store.get()?.report.verdict.level === 'ok') finish();
+  const deadline = performance.now() + waitMs;
+  const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
+  const waitForOk = (timeoutMs: number): Promise<void> =>
+    new Promise((resolve) => {
+      const timer = setTimeout(finish, timeoutMs);
+      const unsubscribe = monitor.store.subscribe(() => isOk() && finish());
+      function finish(): void {
+        clearTimeout(timer);
+        unsubscribe();
+        resolve();
+      }
     });
-    function finish(): void {
-      clearTimeout(timer);
-      unsubscribe();
-      resolve();
-    }
-  });
-  return monitor.store.get()?.report ?? unanswered(waitMs);
+
+  monitor.start();
+  await waitForOk(waitMs);
+  if (!isOk()) return monitor.store.get()?.report ?? unanswered(waitMs);
+  // A failed test write keeps the verdict from being ok until another one succeeds.
+  for (await monitor.prove(); !isOk() && performance.now() < deadline; await monitor.prove()) {
+    await waitForOk(Math.min(retryMs, deadline - performance.now()));
+  }
+  return latest(monitor);
 }
+
+const retryMs = 1_000;
 
 /** An engine that takes the connection and says nothing: nothing is known, and that is what is reported. */
 function unanswered(waitMs: number): Report {
