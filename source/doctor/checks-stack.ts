@@ -1,6 +1,7 @@
 import type { Check } from '../systems/kit/check.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import { journalChecks } from './checks-journal.ts';
 import { restartChecks } from './checks-restarts.ts';
 
 const examinations = await Promise.all(
@@ -8,4 +9,4 @@ const examinations = await Promise.all(
 );
 
 /** The checks on what the stack itself says, and on what its containers said last. */
-export const stackChecks: readonly Check[] = [...examinations.flat(), ...restartChecks];
+export const stackChecks: readonly Check[] = [...examinations.flat(), ...restartChecks, ...journalChecks];

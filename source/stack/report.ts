@@ -1,7 +1,7 @@
 import type { ReadingStatus } from '../base/reading.ts';
 import type { ContainerState, Health, System, Via } from '../base/topology.ts';
 import type { BySystem, Reports } from '../systems/systems.ts';
-import type { Stranded } from './snapshot.ts';
+import type { Stranded, Unhealed } from './snapshot.ts';
 
 /** The contract of `status --json`; also what the screen draws. Times in ms, sizes in bytes. */
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -197,6 +197,8 @@ export type Report = {
   readonly hosts?: readonly HostRow[];
   /** Clients that have not followed a change of leader; absent: none. */
   readonly stranded?: readonly Stranded[];
+  /** Faults and temporary changes whose undo has not been confirmed; absent: none. */
+  readonly unhealed?: readonly Unhealed[];
   /** Of the systems that have several here, all of them; absent where none has. */
   readonly clusters?: readonly ClusterReport[];
 } & BySystem<Reports>;

@@ -5,7 +5,7 @@ import { openActionJournal } from '../../source/commands/action-journal.ts';
 import type { Mend } from '../../source/drills/journal/heal.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
 import { type Lock, tryLock } from '../../source/drills/journal/lock.ts';
-import { stateDir } from '../../source/engine/state-dir.ts';
+import { stackDir } from '../../source/engine/state-dir.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { ownState } from '../drills/journal-entries.ts';
 
@@ -42,7 +42,7 @@ test('of two that would change the stack at once one does; parts of one change m
 
 test('nothing is changed under a drill, which has nothing in the journal before it breaks something', async () => {
   const env = ownState();
-  const drilling = (await tryLock(join(stateDir(env, 'shop'), 'drilling'))) as Lock;
+  const drilling = (await tryLock(join(stackDir(env, 'shop'), 'drilling'))) as Lock;
   const journal = journalIn(env);
   expect(await journal.unsettled()).toEqual([`process ${process.pid} runs a drill: wait until it is done`]);
   await expect(journal.keep('change of profile to minimal', [])).rejects.toThrow(busy);

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { inside, leftovers, resultOf, sql, startDrill } from '../helpers/drill.ts';
+import { markersSql } from '../helpers/markers.ts';
 import { soFar, startRecording } from '../helpers/recorded.ts';
 import { containerOf, ensureStack, eventually, healthy, status } from '../helpers/stack.ts';
 
@@ -61,8 +62,7 @@ test('without synchronous replication, what is acknowledged after replication is
     }
     return null;
   }, 10_000);
-  const table = await sql(leader, "select relname from pg_class where relname like 'ledger%' and relkind = 'r'");
-  const kept = new Set((await sql(leader, `select id from paws_top.${table}`)).split('\n'));
+  const kept = new Set((await sql(leader, markersSql('ledger'))).split('\n'));
 
   const { code, report } = await running.finished;
   if (report === null) throw new Error('no report');

@@ -4,6 +4,7 @@ import { tally } from '../../source/drills/report/tally.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Access, Engine } from '../../source/engine/types.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
+import { markersSql } from '../helpers/markers.ts';
 import { ensureStack, eventually, status } from '../helpers/stack.ts';
 import { within } from '../helpers/within.ts';
 
@@ -45,7 +46,7 @@ const psql = (member: string, query: string) =>
 
 /** What the system itself says is there of a run; empty: nothing. */
 const leftOf: Readonly<Record<Taker, (run: string, member: string) => Promise<string>>> = {
-  patroni: (run, member) => psql(member, `select tablename from pg_tables where tablename = 'ledger_${run}'`),
+  patroni: (run, member) => psql(member, markersSql(`ledger:${run}`)),
   redis: (run, member) => {
     const password = access.find((way) => way.member.name === member)?.credentials.password ?? '';
     return inside(member, 'redis-cli', '--no-auth-warning', '-a', password, '--raw', 'keys', `paws-top:*${run}*`);
@@ -84,25 +85,6 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
     expect(await leftOf[system](run, member)).toBe('');
   },
 );
-
-test('the last run to be cleaned takes the schema with it, and no other does', async () => {
-  const runs = ['one', 'two'].map((name) => `${name}${Date.now().toString(36)}`);
-  const primary = await primaryOf.patroni();
-  for (const run of runs) {
-    const ledger = await openLedger('patroni', { access, run, perSecond: 20, deadlineMs: 1000, most: 1000 });
-    await ledger.open();
-    ledger.close();
-  }
-  const [one = '', two = ''] = runs;
-  await cleanLedger('patroni', one, access);
-  expect(await leftOf.patroni(one, primary)).toBe('');
-  expect(await leftOf.patroni(two, primary)).toBe(`ledger_${two}`);
-  await cleanLedger('patroni', two, access);
-  expect(await leftOf.patroni(two, primary)).toBe('');
-  const schemas = "select count(*) from pg_namespace where nspname = 'paws_top'";
-  const tables = "select count(distinct schemaname) from pg_tables where schemaname = 'paws_top'";
-  expect(await psql(primary, schemas)).toBe(await psql(primary, tables)); // somebody else's run keeps it
-});
 
 test.each(['patroni', 'redis'] as const)('%s: a member that is not the primary is not read from', async (system) => {
   const ledger = await openLedger(system, { access, run: 'nobody', perSecond: 20, deadlineMs: 1000, most: 10 });

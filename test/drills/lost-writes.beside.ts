@@ -3,6 +3,7 @@ import { openLedger } from '../../source/drills/ledgers.ts';
 import { tally } from '../../source/drills/report/tally.ts';
 import type { Access } from '../../source/engine/types.ts';
 import type { Attempt, Ledger, Measured } from '../../source/systems/kit/drills/types.ts';
+import { markersSql } from '../helpers/markers.ts';
 import { ensureImages, eventually } from '../helpers/stack.ts';
 import { type ThrowAway, throwAwayPostgres, throwAwayRedis } from './throw-away-server.ts';
 
@@ -36,7 +37,8 @@ describe('a commit that waits for a standby that never confirms', () => {
     await postgres.ask(`alter system set synchronous_standby_names = '${standbys}'`);
     await postgres.ask('select pg_reload_conf()');
   };
-  const waiting = "from pg_stat_activity where wait_event = 'SyncRep' and query like 'insert into%'";
+  const waiting =
+    "from pg_stat_activity where wait_event = 'SyncRep' and (query like 'insert into%' or query like '%lo_from_bytea%')";
   const oneWaits = () =>
     eventually(async () => ((await postgres.ask(`select count(*) ${waiting}`)) === '1' ? true : null), 10_000);
 
@@ -76,7 +78,7 @@ describe('a commit that waits for a standby that never confirms', () => {
     expect(read.has(hung.id)).toBe(true);
     expect(writes).toMatchObject({ indeterminate: 1, recovered: 1, lost: 0, unexpected: 0 });
     await ledger.clean();
-    expect(await postgres.ask("select count(*) from pg_namespace where nspname = 'paws_top'")).toBe('0');
+    expect(await postgres.ask(markersSql(`ledger:${run}`))).toBe('');
   });
 
   test('is indeterminate at our own deadline, which cancels nothing', async () => {
@@ -124,7 +126,7 @@ test('without synchronous replication, what was acknowledged after replication w
     10_000,
   );
   const cutAt = performance.now();
-  const survived = new Set((await standby.ask('select id from paws_top.ledger_cut')).split('\n'));
+  const survived = new Set((await standby.ask(markersSql('ledger:cut'))).split('\n'));
   await acksOn(ledger, ledger.counts().acked + 30);
 
   const injectedAt = performance.now();

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cleanLedger, openLedgerThrough, runOf } from '../../source/drills/ledgers.ts';
+import { openLedgerThrough } from '../../source/drills/ledgers.ts';
 import { measuredSystems } from '../../source/drills/measured.ts';
 import { tally } from '../../source/drills/report/tally.ts';
 import type { Access, Engine } from '../../source/engine/types.ts';
@@ -67,12 +67,10 @@ async function outsider(port: number, signal: AbortSignal): Promise<readonly num
   return acks;
 }
 
-test('it is written to through the proxy, whose outage is what an outsider sees there; what was written lies behind', async () => {
-  const statements: string[] = [];
+test('it is written to through the proxy, whose outage is what an outsider sees there', async () => {
   const serve = () =>
     startPostgres((sql) => {
-      statements.push(sql);
-      return sql.startsWith('select') ? { row: { writable: 't' } } : {};
+      return sql.includes(' as writable') ? { row: { writable: 't', written: 't' } } : {};
     });
   const [old, next] = [await serve(), await serve()];
   let leads: number | null = old.port;
@@ -118,7 +116,4 @@ test('it is written to through the proxy, whose outage is what an outsider sees 
   within(Math.abs((outageMs ?? 0) - theirGap), 300);
 
   expect(new Set(ledger.attempts().map((attempt) => attempt.member))).toEqual(new Set(['turnstile1']));
-  await cleanLedger('patroni', runOf('turnstile', 'r1'), access);
-  expect(statements).toContain('drop table if exists paws_top."ledger_r1turnstile"');
-  expect(statements.filter((sql) => /ledger_r1"/.test(sql))).toEqual([]);
 });

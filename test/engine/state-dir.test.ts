@@ -1,16 +1,41 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { writePrivately } from '../../source/engine/state-dir.ts';
+import { engineKey, keepingIn, writePrivately } from '../../source/engine/state-dir.ts';
 
-test('a folder that can’t be made is named, with what to set', async () => {
+function temporaryFolder() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-state-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+test('a folder that can’t be made is named, with what to set', async () => {
+  const folder = temporaryFolder();
   writeFileSync(join(folder, 'file'), '');
   const state = join(folder, 'file', 'paws-top');
   await expect(writePrivately(join(state, 'faults'), '')).rejects.toMatchObject({
     kind: 'precondition',
-    message: expect.stringMatching(`^${state} can't be written, .*: set XDG_STATE_HOME or HOME to a folder of yours$`),
+    message: expect.stringContaining(state),
   });
+});
+
+test('a full disk is reported with the directory', async () => {
+  const folder = temporaryFolder();
+  await expect(keepingIn(folder, () => writeFile('/dev/full', 'x'))).rejects.toMatchObject({
+    kind: 'precondition',
+    message: expect.stringContaining(folder),
+    cause: { code: 'ENOSPC' },
+  });
+});
+
+test('engines have different keys, and spellings of one engine have the same', () => {
+  const folder = temporaryFolder();
+  symlinkSync(folder, join(folder, 'link'));
+  expect(engineKey(`unix://${folder}/link/docker.sock`)).toBe(engineKey(`unix://${folder}/docker.sock`));
+  expect(engineKey('ssh://a,ssh://b')).toBe(engineKey('ssh://b,ssh://a'));
+  const addresses = ['ssh://a', 'ssh://b', 'ssh://ann@a', 'tcp://a:2375', 'ssh://a,ssh://b', 'members:/a/../b.yaml'];
+  expect(new Set(addresses.map(engineKey)).size).toBe(addresses.length);
+  for (const address of addresses) expect(engineKey(address)).toMatch(/^[\w@-]+$/);
 });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { inside, sql } from '../helpers/drill.ts';
+import { markersSql } from '../helpers/markers.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { ensureStack, eventually, okReport, ours } from '../helpers/stack.ts';
 
@@ -24,12 +25,11 @@ function watching(): ChildProcess {
   return child;
 }
 
-test('a killed paws-top leaves a row and a field, which the next one removes; in the end nothing is left', async () => {
+test('a killed paws-top leaves a large object and a field, which the next one removes; in the end nothing is left', async () => {
   const { patroni, redis } = await okReport();
   /** Whose there are, of these; others may be watching, too. */
   const left = async (...children: readonly ChildProcess[]) => {
-    const there = await sql(patroni?.leader ?? '', "select to_regclass('paws_top.heartbeat') is not null");
-    const rows = there === 't' ? await sql(patroni?.leader ?? '', 'select id from paws_top.heartbeat') : '';
+    const rows = decodeURIComponent(await sql(patroni?.leader ?? '', markersSql('heartbeat', 3)));
     const hash = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli hkeys paws-top:heartbeat | cat';
     const fields = await inside(redis?.master ?? '', hash);
     const ofThem = (text: string) => children.filter(({ pid }) => text.includes(`/${pid}/`)).map(({ pid }) => pid);

@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { stateDir } from '../../source/engine/state-dir.ts';
+import { stackDir, stateDir } from '../../source/engine/state-dir.ts';
 import type { DrillReport, Measured, SystemResult } from '../../source/systems/kit/drills/types.ts';
+import { markersSql } from './markers.ts';
 import { cli, plainEnvironment } from './pty.ts';
 import { containerOf, docker, eventually, ours, project } from './stack.ts';
 
@@ -177,11 +178,10 @@ export async function leftovers(): Promise<readonly string[]> {
   const patroni = ['patroni1', 'patroni2', 'patroni3'];
   const redis = ['redis1', 'redis2', 'redis3'];
   // Somebody may be watching, whose heartbeat has its own test.
-  const tables = "select count(*) from pg_tables where schemaname = 'paws_top' and tablename <> 'heartbeat'";
   const keys = `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli --scan --pattern 'paws-top:ledger:*'`;
   const filters = { label: [`paws-top.helper=${project}`] };
   const found = await Promise.all([
-    ...patroni.map(async (name) => ((await sql(name, tables)) === '0' ? [] : [`a table on ${name}`])),
+    ...patroni.map(async (name) => ((await sql(name, markersSql('ledger'))) === '' ? [] : [`test writes on ${name}`])),
     ...redis.map(async (name) => lines(await inside(name, keys)).map((key) => `key ${key} on ${name}`)),
     inside('etcd1', 'etcdctl get --prefix paws-top/ --keys-only').then(lines),
     docker.listContainers({ all: true, filters }).then((all) => all.map(({ Names }) => `container ${Names.join()}`)),
@@ -204,7 +204,7 @@ const lines = (text: string): readonly string[] => text.split('\n').filter(Boole
 /** Those of the dead are swept by whoever comes next, and hold nobody up. */
 function claims(lock: string): readonly string[] {
   try {
-    return readdirSync(join(stateDir(process.env, project), lock)).filter((name) =>
+    return readdirSync(join(stackDir(process.env, project), lock)).filter((name) =>
       existsSync(`/proc/${Number.parseInt(name, 10)}`),
     );
   } catch {

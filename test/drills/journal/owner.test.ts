@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
@@ -8,6 +8,18 @@ import { nobody } from '../journal-entries.ts';
 test('this process is alive, one that never was is not', async () => {
   expect(await isAlive(await thisProcess())).toBe(true);
   expect(await isAlive(nobody)).toBe(false);
+});
+
+test('a running process is not taken for dead while no more files can be opened', async () => {
+  const module = new URL('../../../source/drills/journal/owner.ts', import.meta.url);
+  const script = `
+    const { isAlive } = await import('${module}');
+    const { openSync } = await import('node:fs');
+    process.stdout.write('');
+    try { for (;;) openSync('/dev/null'); } catch (error) { process.stdout.write(error.code); }
+    process.stdout.write(' ' + await isAlive(${JSON.stringify(await thisProcess())}));`;
+  const argv = ['-c', 'ulimit -n 128; exec "$0" --input-type=module -e "$1"', process.execPath, script];
+  expect(execFileSync('sh', argv, { encoding: 'utf8' })).toBe('EMFILE true');
 });
 
 test('a later process with the same pid is not taken for the earlier', async () => {

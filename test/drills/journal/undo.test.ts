@@ -12,9 +12,25 @@ const of = <Op extends 'start' | 'end' | 'unpause' | 'clear-network'>(op: Op) =>
   ({ op, container: 'c1', name: 'redis1' }) as const;
 const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [place] } as const;
 
-async function undone(undo: Undo, state: ContainerState | null, parts: Partial<Control> = {}) {
-  const { control, calls } = fakeControl(parts);
-  const engine = await fakeEngine(state === null ? [] : [details('c1', state as 'running')], control).connect();
+/** An engine that does what it is asked, except for `parts`. */
+async function undone(undo: Undo, initial: ContainerState | null, parts: Partial<Control> = {}) {
+  let state = initial;
+  let networks: readonly NetworkSettings[] = [];
+  const becomes = (next: ContainerState) => async () => {
+    state = next;
+  };
+  const { control, calls } = fakeControl({
+    start: becomes('running'),
+    unpause: becomes('running'),
+    kill: becomes('exited'),
+    connect: async (_, wanted) => {
+      networks = [wanted];
+    },
+    networksOf: async () => networks,
+    ...parts,
+  });
+  const inspect = async () => (state === null ? null : details('c1', state as 'running'));
+  const engine = { ...(await fakeEngine([], control).connect()), inspect };
   const settle = async ({ op }: Undo) => (op === 'redis-settle' ? 'settled' : null);
   const cleanLedger = async () => null;
   return { said: await applyUndo(undo, { engine, project: 'paws', settle, cleanLedger }), calls };
@@ -42,11 +58,22 @@ test('that another was faster is no failure; an engine that does not answer is o
   const fails = (kind: 'not-running' | 'timeout') => async () => {
     throw new StackError(kind, 'it does not');
   };
-  expect((await undone(of('unpause'), 'paused', { unpause: fails('not-running') })).said).toBe(null);
+  expect((await undone(of('end'), 'exited', { kill: fails('not-running') })).said).toBe(null);
   await expect(undone(of('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
     kind: 'timeout',
   });
   expect((await undone(of('clear-network'), 'running', { runBeside: fails('not-running') })).said).toBe(null);
+});
+
+test('an undo that the engine accepts but that has no effect fails', async () => {
+  const ignore = async () => {};
+  const results = await Promise.allSettled([
+    undone(of('start'), 'exited', { start: ignore }),
+    undone(of('unpause'), 'paused', { unpause: ignore }),
+    undone(of('end'), 'running', { kill: ignore }),
+    undone(connect, 'running', { connect: ignore }),
+  ]);
+  expect(results).toMatchObject(Array(4).fill({ status: 'rejected', reason: { kind: 'rejected' } }));
 });
 
 test('off its network it is connected as it was', async () => {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { keepReport, readHistory, readReportsSince } from '../../../source/drills/report/history.ts';
+import { engineVariable, stackDir, stateDir, writePrivately } from '../../../source/engine/state-dir.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { cascade, patroniLeaderKill, runs } from '../../helpers/drill-reports.ts';
 
@@ -22,13 +23,27 @@ test('what was kept is read back, oldest first, whatever the order of keeping', 
   expect((await read('cascade')).reports).toEqual([cascade]);
 });
 
+test('stacks of one name on two engines have their own histories, after the reports of version 0.1.0', async () => {
+  const [legacy, onA, onB] = runs as [DrillReport, DrillReport, DrillReport];
+  const name = `${legacy.startedAt.replaceAll(':', '-')}.json`;
+  await writePrivately(join(stateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
+  const [a, b] = [
+    { ...env, [engineVariable]: 'ssh://a' },
+    { ...env, [engineVariable]: 'ssh://b' },
+  ];
+  await keepReport(a, 'paws', onA);
+  await keepReport(b, 'paws', onB);
+  expect((await readHistory(a, 'paws', legacy.drill)).reports).toEqual([legacy, onA]);
+  expect(await readReportsSince(b, 'paws', 0)).toEqual([legacy, onB]);
+});
+
 test('a drill that was never run has no history', async () => {
   expect(await read()).toEqual({ reports: [], notes: [] });
 });
 
 test('only the owner reads a report', async () => {
   const path = await keep(patroniLeaderKill);
-  expect(path).toContain(join('paws', 'drills', 'patroni-leader-kill', '2026-02-11T09-14-02.117Z.json'));
+  expect(path).toContain(join(stackDir(env, 'paws'), 'drills', 'patroni-leader-kill', '2026-02-11T09-14-02.117Z.json'));
   expect((await stat(path)).mode & 0o777).toBe(0o600);
 });
 
@@ -69,7 +84,7 @@ test('a damaged or foreign file is left out with a note', async () => {
 
 test.each(['../../escape', '..', 'my chain / two'])('a drill of the name %s stays inside its folder', async (drill) => {
   const path = await keep({ ...patroniLeaderKill, drill });
-  expect(dirname(dirname(path))).toBe(join(env.XDG_STATE_HOME ?? '', 'paws-top', 'paws', 'drills'));
+  expect(dirname(dirname(path))).toBe(join(stackDir(env, 'paws'), 'drills'));
   expect((await read(drill)).reports).toHaveLength(1);
 });
 

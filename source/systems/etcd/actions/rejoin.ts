@@ -153,9 +153,14 @@ async function instead(joiner: Joiner, { means }: Running, work: () => Promise<v
     await means.engine.control.stop(container);
     await work();
   } finally {
-    await means.cli(['rm', '--force', once]); // what it has acknowledged is on disk
-    await means.engine.control.start(container);
-    await release();
+    let left = true;
+    try {
+      await means.cli(['rm', '--force', once]); // what it has acknowledged is on disk
+      await means.engine.control.start(container);
+      left = (await means.engine.inspect(container))?.container.state === 'exited';
+    } finally {
+      await release({ left });
+    }
   }
 }
 

@@ -32,9 +32,16 @@ export async function setSyncNodeCount(
   count: number | null,
 ): Promise<void> {
   const body = { [syncNodeCount]: count };
-  await fromAnybody(access, (way) => changePatroni(way, { method: 'PATCH', path: '/config', body }, changeDeadlineMs), {
-    first: leader,
-  });
+  const patch = (way: Access) => changePatroni(way, { method: 'PATCH', path: '/config', body }, changeDeadlineMs);
+  // Patroni answers with the configuration that it has written to the DCS (patroni/api.py, do_PATCH_config).
+  const answer = await fromAnybody(access, patch, { first: leader });
+  const [, written = null] = new RegExp(`"${syncNodeCount}":\\s*(\\d+)`).exec(answer) ?? [];
+  if (written !== (count?.toString() ?? null)) {
+    throw new StackError(
+      'rejected',
+      `Patroni accepted the change, but ${syncNodeCount} is still ${written ?? 'unset'}`,
+    );
+  }
 }
 
 /** Resolves once commits wait for this member, so that it may be switched over to. @throws StackError `timeout` */

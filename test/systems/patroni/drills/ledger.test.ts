@@ -12,11 +12,12 @@ async function ledgerOf({ port }: FakeServer, most = 1): Promise<Ledger> {
   return ledger;
 }
 
-const writableQuery = "select not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off' as writable";
+const isWrite = (sql: string) => sql.includes('lo_from_bytea');
+const written = { row: { writable: 't', written: 't' } } as const;
 const primary = { row: { writable: 't' } } as const;
 const standby = { row: { writable: 'f' } } as const;
 /** A primary that does this with an insert. */
-const inserting = (told: Told | 'hangs') => startPostgres((sql) => (sql.startsWith('insert') ? told : primary));
+const inserting = (told: Told | 'hangs') => startPostgres((sql) => (isWrite(sql) ? told : primary));
 
 const first = (ledger: Ledger) => ledger.attempts()[0];
 
@@ -24,12 +25,11 @@ test('an insert that is answered is acknowledged', async () => {
   const statements: string[] = [];
   const server = await startPostgres((sql) => {
     statements.push(sql);
-    return sql.startsWith('insert') ? {} : primary;
+    return isWrite(sql) ? written : primary;
   });
   const ledger = await ledgerOf(server, 3);
   await expect.poll(() => ledger.counts()).toMatchObject({ attempted: 3, acked: 3 });
-  const inserts = statements.filter((sql) => sql !== writableQuery);
-  expect(inserts).toEqual(Array(3).fill('insert into paws_top."ledger_r1" (id) values ($1)'));
+  expect(statements.filter(isWrite)).toHaveLength(3);
 });
 
 test.each([
@@ -39,20 +39,20 @@ test.each([
   ],
   ['any warning', { severity: 'ADVERTENCIA', code: '01000', text: 'algo' }],
 ] as const)('%s makes an answered insert indeterminate', async (_, notice) => {
-  const ledger = await ledgerOf(await inserting({ notice }));
+  const ledger = await ledgerOf(await inserting({ ...written, notice }));
   await expect.poll(() => first(ledger)).toMatchObject({ outcome: 'indeterminate', why: notice.text });
 });
 
 test('what is only told does not', async () => {
   const ledger = await ledgerOf(
-    await inserting({ notice: { severity: 'LOG', code: '00000', text: 'duration: 1 ms' } }),
+    await inserting({ ...written, notice: { severity: 'LOG', code: '00000', text: 'duration: 1 ms' } }),
   );
   await expect.poll(() => first(ledger)?.outcome).toBe('acked');
 });
 
 test.each([
   ['25006', 'cannot execute INSERT in a read-only transaction', 'failed'],
-  ['42P01', 'relation does not exist', 'failed'],
+  ['42501', 'permission denied for function lo_from_bytea', 'failed'],
   ['57014', 'canceling statement due to user request', 'indeterminate'],
   ['53100', 'could not extend file', 'indeterminate'],
   ['40001', 'could not serialize access', 'indeterminate'],
@@ -77,7 +77,7 @@ test.each([
 ])('a primary that refuses the connection with %s has had nothing sent to it', async (code, text) => {
   let refuses = false;
   const server = await startPostgres(
-    (sql) => (sql.startsWith('insert') ? {} : primary),
+    (sql) => (isWrite(sql) ? written : primary),
     () => (refuses ? { code, text } : null),
   );
   const ledger = await ledgerOf(server, 500);
@@ -98,7 +98,7 @@ test('a primary that takes the connection and hangs, as a paused one does, has h
 
 test('a standby is asked on one connection, and written to once it is promoted', async () => {
   let promoted = false;
-  const server = await startPostgres((sql) => (sql.startsWith('insert') ? {} : promoted ? primary : standby));
+  const server = await startPostgres((sql) => (isWrite(sql) ? written : promoted ? primary : standby));
   const ledger = await ledgerOf(server, 2);
   await expect.poll(server.open).toBe(1);
   promoted = true;

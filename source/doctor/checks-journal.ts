@@ -1,0 +1,20 @@
+import { plain } from '../base/format.ts';
+import type { Check } from '../systems/kit/check.ts';
+
+export const journalChecks: readonly Check[] = [
+  {
+    id: 'containers.unhealed',
+    area: 'containers',
+    what: 'every fault and temporary change is undone',
+    why: 'A drill or an action ended without confirming its undo, so the stack may still be affected.',
+    mend: 'paws-top heal',
+    source: 'tried',
+    find: ({ seen }) =>
+      (seen?.snapshot.unhealed ?? []).map(({ what, error }) => ({
+        level: 'bad',
+        subject: null,
+        text: `not undone: ${plain(what)}`,
+        how: error === undefined ? 'it is still in the fault journal' : `the last attempt failed: ${plain(error)}`,
+      })),
+  },
+];

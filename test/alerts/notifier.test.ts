@@ -1,0 +1,56 @@
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { notify } from '../../source/alerts/notifier.ts';
+import { engineVariable, stateDir, writePrivately } from '../../source/engine/state-dir.ts';
+import { createStore } from '../../source/monitor/store.ts';
+import { ownState } from '../drills/journal-entries.ts';
+import { openReceiver } from './receiver.ts';
+
+/** Starts a notifier for the project "shop" on an engine, and returns what it has logged. */
+function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
+  const stop = new AbortController();
+  const logged: string[] = [];
+  const store = createStore();
+  const subscribed = Promise.withResolvers<void>();
+  const subscribe = (listener: () => void) => {
+    subscribed.resolve();
+    return store.subscribe(listener);
+  };
+  const running = notify({ kind: 'webhook', url } as Parameters<typeof notify>[0], {
+    store: { ...store, subscribe },
+    env: { ...env, [engineVariable]: engine },
+    project: 'shop',
+    cluster: null,
+    signal: stop.signal,
+    say: (text) => logged.push(text),
+  });
+  onTestFinished(async () => {
+    stop.abort();
+    await running;
+  });
+  return { logged, hasTurn: subscribed.promise };
+}
+
+test('stacks of one name on two engines each notify; on one engine the second notifier waits', async () => {
+  const [env, { url }] = [ownState(), await openReceiver()];
+  await startNotifier(env, 'ssh://a', url).hasTurn;
+  await startNotifier(env, 'ssh://b', url).hasTurn;
+  const { logged } = startNotifier(env, 'ssh://a', url);
+  await expect.poll(() => logged.join()).toContain(`process ${process.pid}`);
+});
+
+test('the queue of version 0.1.0 is taken over by the first notifier, and sent once', async () => {
+  const [env, receiver] = [ownState(), await openReceiver()];
+  const key = createHash('sha256').update(`null ${receiver.url}`).digest('hex').slice(0, 16);
+  const legacy = join(stateDir(env, 'shop'), 'alerts', `webhook-${key}`, 'outbox.json');
+  const queue = [{ schema: 1, id: 'queued', title: 'shop is down', text: 'no leader' }];
+  await writePrivately(legacy, JSON.stringify({ version: 1, alerts: [], queue }));
+  const first = startNotifier(env, 'ssh://a', receiver.url);
+  await first.hasTurn;
+  await startNotifier(env, 'ssh://b', receiver.url).hasTurn;
+  await expect.poll(() => first.logged).toHaveLength(1);
+  expect(receiver.messages()).toEqual(queue);
+  expect(existsSync(legacy)).toBe(false);
+});

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { openJournal } from '../../../source/drills/journal/journal.ts';
+import { thisProcess } from '../../../source/drills/journal/owner.ts';
+import { readUnhealed } from '../../../source/drills/journal/unhealed.ts';
+import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
+import { nobody, ownState } from '../journal-entries.ts';
+
+test('faults count as unhealed on their own engine once their owner is dead, late or has failed', async () => {
+  const env = ownState();
+  const journal = openJournal({ env, project: 'shop' });
+  const base: Omit<JournalEntry, 'id' | 'what'> = {
+    schema: 1,
+    project: 'shop',
+    host: null,
+    engine: 'ssh://a',
+    drill: 'drill',
+    createdAt: 1,
+    deadlineAt: Date.now() + 3_600_000,
+    undo: [{ op: 'unpause', container: 'c1', name: 'redis1' }],
+    owner: await thisProcess(),
+  };
+  const entries: Record<string, Partial<JournalEntry>> = {
+    dead: { owner: nobody },
+    elsewhere: { owner: nobody, engine: 'ssh://b' },
+    failed: { failure: 'timeout' },
+    late: { deadlineAt: 2 },
+    ledger: { owner: nobody, undo: [{ op: 'clean-ledger', name: 'ledger', system: 'redis', run: 'r' }] },
+    running: {},
+  };
+  for (const [id, change] of Object.entries(entries)) await journal.write({ ...base, id, what: id, ...change });
+  expect(await readUnhealed(env, 'shop', 'ssh://a')).toEqual([
+    { what: 'dead', since: 1 },
+    { what: 'failed', since: 1, error: 'timeout' },
+    { what: 'late', since: 1 },
+  ]);
+  expect(await readUnhealed(env, 'shop', 'ssh://b')).toEqual([{ what: 'elsewhere', since: 1 }]);
+});
