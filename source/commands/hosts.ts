@@ -20,6 +20,7 @@ export async function withHosts(
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
+  await (await import('./stack/user-files.ts')).loadUserFiles(flags, command, env);
   if (flags.config !== undefined) env[engineVariable] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !withoutEngine.includes(command);

@@ -10,7 +10,7 @@ const stack = lastingStack(project, {
     command: patroni /etc/patroni.yml
     volumes: ["./patroni.yml:/etc/patroni.yml"]
 `,
-  'patroni.yml': patroniFile(),
+  'patroni.yml': patroniFile({ restapi: ', listen: "0.0.0.0:8008"' }),
 });
 
 const psql = (...statements: readonly string[]) =>
