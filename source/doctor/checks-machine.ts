@@ -2,6 +2,7 @@ import { bytes, duration, list, plural } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
 import { overlaps } from '../engine/compose/preflight-network.ts';
 import type { Ailment, Check } from '../systems/kit/check.ts';
+import { listedMemberCheck } from './checks-listed.ts';
 import { subnetsOf } from './facts-engine-networks.ts';
 import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 
@@ -181,6 +182,7 @@ export const machineChecks: readonly Check[] = [
       return [{ level: 'warning', subject: null, text, how: error ?? 'asked for them, and got none' }];
     }),
   },
+  listedMemberCheck,
 ];
 
 /** Nothing is wrong with how they are counted where a busy engine did not answer in time, or could not be asked. */

@@ -56,6 +56,10 @@ type Read = Omit<DoctorFacts, 'seen' | 'machine' | 'noEngine'>;
 async function readAll(engine: Engine, means: FactsMeans): Promise<Read> {
   const all = await engine.list();
   const { topology, access } = await survey(engine, all, means);
+  if (engine.listed !== undefined) {
+    const system = await readStackFacts({ engine, access, details: [] });
+    return { ...system, engine: null, unverified: findUnverified(engine, access, []), containers: [], compose: null };
+  }
   const names = new Set(topology.containers.map(({ name }) => name));
   const containers = all.filter(({ container }) => names.has(container.name));
   const unread: string[] = [];

@@ -1,6 +1,7 @@
 import { toProblem } from '../base/errors.ts';
 import { isShipped } from '../engine/compose/shipped.ts';
 import type { Check, Diagnosis, Doctor, Finding } from '../systems/kit/check.ts';
+import { listedMembers } from './checks-listed.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** What is wrong by these facts, worst first. Pure. */
@@ -10,13 +11,13 @@ export function diagnose(
   { at, tookMs }: { readonly at: number; readonly tookMs: number },
 ): Diagnosis {
   // Without a stack the others have nothing to look at.
-  const made = checks.filter(({ area }) => area === 'machine' || (facts.containers.length > 0 && isThere(area, facts)));
+  const made = checks.filter(({ area }) => area === 'machine' || (hasStack(facts) && isThere(area, facts)));
   const findings = made.flatMap((check) => findingsOf(check, facts));
   const stack = facts.seen?.snapshot.stack ?? '';
   return {
     schema: 1,
     at: new Date(at).toISOString(),
-    stack: facts.containers.length === 0 || stack === '' ? null : stack,
+    stack: !hasStack(facts) || stack === '' ? null : stack,
     tookMs: Math.round(tookMs),
     checks: made.length,
     findings: findings.toSorted((a, b) => ranks[a.level] - ranks[b.level]),
@@ -25,12 +26,16 @@ export function diagnose(
 }
 
 /** Of a system that the stack does not have nothing is looked at; what it has may not be seen just now. */
-const isThere = (area: Check['area'], { seen }: DoctorFacts): boolean =>
-  seen === null || area === 'machine' || area === 'containers' || seen.snapshot[area] != null;
+function isThere(area: Exclude<Check['area'], 'machine'>, { seen, containers }: DoctorFacts): boolean {
+  return area === 'containers' ? containers.length > 0 : seen === null || seen.snapshot[area] != null;
+}
+
+/** Members that a file lists by address are a stack too, without containers. */
+const hasStack = (facts: DoctorFacts): boolean => facts.containers.length > 0 || listedMembers(facts).length > 0;
 
 /** Where there is none, it will be ours. */
-const isForeign = ({ containers }: DoctorFacts): boolean =>
-  containers.length > 0 && !containers.some(({ labels }) => isShipped(labels));
+const isForeign = (facts: DoctorFacts): boolean =>
+  hasStack(facts) && !facts.containers.some(({ labels }) => isShipped(labels));
 
 const ranks: Readonly<Record<Finding['level'], number>> = { bad: 0, warning: 1 };
 

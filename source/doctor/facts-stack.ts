@@ -1,8 +1,9 @@
+import { list } from '../base/format.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { readLastLines } from '../systems/kit/facts-lines.ts';
 import { createUnread } from '../systems/kit/facts-unread.ts';
-import type { Asked, System } from '../systems/system.ts';
+import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { DoctorFacts, Examined } from './facts-types.ts';
 
@@ -26,10 +27,15 @@ export const nothingExamined = Object.fromEntries(systemNames.map((name) => [nam
  */
 export async function readStackFacts({ engine, access, details, now = Date.now }: Means): Promise<StackFacts> {
   const unread = createUnread();
-  const of = (system: string): readonly Asked[] =>
+  const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
+  if (listed.length > 0) {
+    unread.say(`The machines, logs and configuration files of ${list(listed)}: only their addresses are known`);
+  }
+  const of = (system: string): readonly ExaminedMember[] =>
     access
       .filter(({ member }) => member.system === system)
-      .flatMap((way) => {
+      .flatMap((way): ExaminedMember[] => {
+        if (way.member.container === '') return [{ engine, access: way, details: null }];
         const behind = details.find(({ container }) => container.name === way.member.container);
         return behind?.container.state === 'running' ? [{ engine, access: way, details: behind }] : [];
       });

@@ -196,13 +196,15 @@ export type Open<Claim> = (way: Access, deadlineMs: number) => Probe<Claim>;
 
 /** A member that runs, and how to ask it what only the doctor wants to know. */
 export type Asked = { readonly engine: Engine; readonly access: Access; readonly details: ContainerDetails };
+/** `details` is null for a member that is known by its address only. */
+export type ExaminedMember = Omit<Asked, 'details'> & { readonly details: ContainerDetails | null };
 
 export type Examination<Facts extends object> = {
   readonly checks: readonly Check[];
   /** Left out: what is seen anyway is enough. null: nothing could be had, which `unread` says. `among`: all of the system that are asked. */
   read?(
-    asked: Asked,
-    round: { readonly among: readonly Asked[]; readonly now: number; readonly unread: Unread },
+    asked: ExaminedMember,
+    round: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: Unread },
   ): Promise<Facts | null>;
 };
 

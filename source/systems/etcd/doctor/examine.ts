@@ -6,7 +6,7 @@ import { askDeadlineMs, type Unread } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
-import type { Asked } from '../../system.ts';
+import type { ExaminedMember } from '../../system.ts';
 import { parseRoster } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import type { EtcdFacts } from './examined.ts';
@@ -15,13 +15,13 @@ import type { EtcdFacts } from './examined.ts';
 const fewestFsyncs = 100;
 
 /** One etcd member: its status, its metrics, and the disk under its data. null when it tells neither of the first two. */
-export async function readEtcd(asked: Asked, now: number, unread: Unread): Promise<EtcdFacts | null> {
+export async function readEtcd(asked: ExaminedMember, now: number, unread: Unread): Promise<EtcdFacts | null> {
   const { access, details, engine } = asked;
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
     unread.attempt(`The status of ${name}`, () => readStatus(access)),
     unread.attempt(`The metrics of ${name}`, () => readMetrics(access)),
-    unread.attempt(`Which disk the data of ${name} is on`, () => readDevice(engine, details)),
+    details && unread.attempt(`Which disk the data of ${name} is on`, () => readDevice(engine, details)),
   ]);
   if (status === null && metrics === null) return null;
   return {

@@ -1,4 +1,4 @@
-import type { Asked, Examination } from '../../system.ts';
+import type { Examination, ExaminedMember } from '../../system.ts';
 import { patroniChecks } from './checks.ts';
 import { patroniSlotChecks } from './checks-slots.ts';
 import { patroniStreamChecks } from './checks-streams.ts';
@@ -12,6 +12,6 @@ export const examination: Examination<PatroniFacts> = {
 };
 
 /** Starting Python costs a third of a second of processor time: what one image has, all its containers have. */
-function isFirstOfImage(asked: Asked, among: readonly Asked[]): boolean {
-  return among.find(({ details }) => details.container.image === asked.details.container.image) === asked;
+function isFirstOfImage(asked: ExaminedMember, among: readonly ExaminedMember[]): boolean {
+  return among.find(({ details }) => details?.container.image === asked.details?.container.image) === asked;
 }

@@ -6,7 +6,7 @@ import { askDeadlineMs, type Unread } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, isFields, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
-import type { Asked } from '../../system.ts';
+import type { ExaminedMember } from '../../system.ts';
 import { parsePatroni } from '../ask/probe.ts';
 import { patroniFinding } from '../find.ts';
 import { readPostgres } from './examine-postgres.ts';
@@ -16,13 +16,17 @@ import type { PatroniFacts } from './examined.ts';
  * One Patroni member: its REST interface, the Postgres behind it, and `patronictl` in its container where `tryCtl` says
  * so. null when it does not even say what it is.
  */
-export async function readPatroni(asked: Asked, tryCtl: boolean, unread: Unread): Promise<PatroniFacts | null> {
+export async function readPatroni(
+  asked: ExaminedMember,
+  tryCtl: boolean,
+  unread: Unread,
+): Promise<PatroniFacts | null> {
   const { access, details, engine } = asked;
   const { name } = access.member;
   const [rest, postgres, patronictl] = await Promise.all([
     unread.attempt(`What ${name} says of itself and its settings`, () => readRest(access)),
     unread.attempt(`What the Postgres of ${name} is set to`, () => readPostgres(access)),
-    tryCtl
+    tryCtl && details !== null
       ? unread.attempt(`Whether patronictl works in ${name}`, () => tryPatronictl(engine, details.container.id))
       : null,
   ]);
@@ -77,10 +81,15 @@ function reasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
 }
 
 /** A member's own file wins over the settings in etcd (docs/patroni_configuration.rst), but says nothing of it usually. */
-async function rewindOf({ engine, details, access }: Asked, config: Fields, unread: Unread): Promise<boolean | null> {
+async function rewindOf(
+  { engine, details, access }: ExaminedMember,
+  config: Fields,
+  unread: Unread,
+): Promise<boolean | null> {
   const shared = fieldsOf(config.postgresql).use_pg_rewind;
   if (typeof shared === 'boolean') return shared;
   const what = `Whether ${access.member.name} uses pg_rewind`;
+  if (details === null) return null;
   const own = await unread.attempt(what, () => memberConfig(engine, details, patroniFinding));
   if (own?.file == null) {
     if (own !== null) unread.say(`${what}: etcd does not tell, and its own file was not found`);

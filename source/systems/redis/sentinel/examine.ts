@@ -2,7 +2,7 @@ import type { ContainerDetails } from '../../../engine/types.ts';
 import { orNull } from '../../kit/deadline.ts';
 import { askDeadlineMs, type Unread } from '../../kit/facts-unread.ts';
 import { type Fields, fieldsOf, listOf, numberOf, textOf } from '../../kit/fields.ts';
-import type { Asked } from '../../system.ts';
+import type { ExaminedMember } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
 import type { SentinelFacts } from './examined.ts';
@@ -11,7 +11,10 @@ import { fieldsOfReply } from './probe.ts';
 type Monitored = SentinelFacts['monitors'][number];
 
 /** One Sentinel, with what its own file tells: whether it has a password for a master it keeps to itself. @throws StackError */
-export async function readSentinel({ access, details, engine }: Asked, unread: Unread): Promise<SentinelFacts> {
+export async function readSentinel(
+  { access, details, engine }: ExaminedMember,
+  unread: Unread,
+): Promise<SentinelFacts> {
   const { name } = access.member;
   const session = openRedisSession(access, askDeadlineMs);
   try {
@@ -19,7 +22,7 @@ export async function readSentinel({ access, details, engine }: Asked, unread: U
     const configFile = parseInfo(textOf(info)).get('config_file') || null;
     const [hostnames, text, monitors] = await Promise.all([
       readHostnames(session),
-      configFile === null
+      configFile === null || details === null
         ? null
         : unread.attempt(`The configuration file of ${name}`, () => engine.readFile(details.container.id, configFile)),
       Promise.all(listOf(masters).map((reply) => readMonitored(session, fieldsOfReply(reply)))),
@@ -27,7 +30,7 @@ export async function readSentinel({ access, details, engine }: Asked, unread: U
     return {
       member: name,
       configFile,
-      ...placeOf(configFile, details),
+      ...placeOf(configFile, details?.mounts),
       monitors: monitors.map((monitored) => ({ ...monitored, authPassSet: hasAuthPass(text, monitored.name) })),
       ...hostnames,
     };
@@ -81,7 +84,7 @@ function hasAuthPass(text: string | null, master: string): boolean | null {
 /** Where a file lies: the mount whose place is the longest beginning of its path. */
 function placeOf(
   file: string | null,
-  { mounts }: ContainerDetails,
+  mounts: ContainerDetails['mounts'],
 ): Pick<SentinelFacts, 'configKept' | 'configMountedAlone'> {
   if (file === null || mounts === undefined) return { configKept: null, configMountedAlone: false };
   const around = mounts
