@@ -100,15 +100,22 @@ export const labelled = (said: ProjectFile, containers: readonly ContainerDetail
     return { ...details, labels: { ...details.labels, [systemLabel]: system } };
   });
 
+/** The members that a file lists by address. */
+export async function listedMembersOf(file: ProjectFile): Promise<Discovered> {
+  const found = await (await import('./listed.ts')).listedStack(file);
+  if (file.systems.patroni === undefined || file.systems.patroni.settings.postgres?.port !== undefined) return found;
+  return (await import('../patroni/ask/postgres-ports.ts')).withPostgresPorts(found);
+}
+
 /** With members that have no container; one that has one after all is asked there. */
 export async function withMembers(found: Discovered, said: ProjectFile): Promise<Discovered> {
   if (Object.keys(said.systems).length === 0) return found;
-  const { listedStack } = await import('./listed.ts');
-  const { access } = await listedStack(said);
+  const { access, againMs } = await listedMembersOf(said);
   const isKnown = ({ system, name }: Member) =>
     found.topology.members.some((member) => member.system === system && member.name === name);
   const others = access.filter(({ member }) => !isKnown(member));
   return {
+    ...(againMs === undefined ? {} : { againMs }),
     ...found,
     topology: { ...found.topology, members: [...found.topology.members, ...others.map(({ member }) => member)] },
     access: [...found.access, ...others],

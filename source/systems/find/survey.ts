@@ -17,7 +17,7 @@ import { graphsOf } from './graphs.ts';
 import { lookAgainMs, lookInside, mayShow } from './inside.ts';
 import { withNamed } from './named.ts';
 import { recognise } from './recognise.ts';
-import { labelled, saidOf, warnOfUnknownServices, withMembers } from './said.ts';
+import { labelled, listedMembersOf, saidOf, warnOfUnknownServices, withMembers } from './said.ts';
 
 /**
  * Discovery, with the roster that the compose files behind the containers tell, where they can be read from here. `hurried`:
@@ -28,7 +28,7 @@ export async function survey(
   listed: readonly ContainerDetails[],
   { project: wanted, hurried = false }: { readonly project: string | null; readonly hurried?: boolean },
 ): Promise<Discovered> {
-  if (engine.listed !== undefined) return (await import('./listed.ts')).listedStack(engine.listed);
+  if (engine.listed !== undefined) return listedMembersOf(engine.listed);
   const looked = await lookInside(engine, listed, wanted);
   const chosen = chooseStack(looked, wanted);
   const watched = chosen.containers.map((entry) => entry.details);

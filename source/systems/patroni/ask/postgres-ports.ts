@@ -1,0 +1,54 @@
+import { StackError } from '../../../base/errors.ts';
+import { memberAt } from '../../../base/members.ts';
+import type { Access, Discovered } from '../../../engine/types.ts';
+import { subjectOf } from '../../kit/connection.ts';
+import { fieldsOf, listOf, numberOrNull, textOrNull } from '../../kit/fields.ts';
+import { openJsonClient } from '../../kit/http.ts';
+
+const timeoutMs = 2_000;
+const retryMs = 5_000;
+/** By the address of the REST API. A member that is down drops out of `/cluster`, but keeps its port. */
+const knownPorts = new Map<string, number>();
+const keyOf = ({ endpoint }: Access): string => `${endpoint?.host} ${endpoint?.port}`;
+
+/**
+ * Patroni members on one host cannot all have PostgreSQL on the default port, so their ports are taken from `GET /cluster`
+ * (Patroni, docs/rest_api.rst). Until a port is known, that PostgreSQL is not queried: another member's would answer.
+ */
+export async function withPostgresPorts(found: Discovered): Promise<Discovered> {
+  const all = found.access.filter(({ postgres }) => postgres !== null);
+  const sharing = all.filter((one) =>
+    all.some((other) => other !== one && other.endpoint?.host === one.endpoint?.host),
+  );
+  const isUnknown = (access: Access): boolean => !knownPorts.has(keyOf(access));
+  const candidates = sharing.map((access) => ({ ...access.member, access }));
+  for (const row of (await Promise.all((sharing.some(isUnknown) ? sharing : []).map(clusterRows))).flat()) {
+    const { api_url: url, name, port } = fieldsOf(row);
+    const member = memberAt(candidates, textOrNull(url)) ?? memberAt(candidates, textOrNull(name));
+    const number = numberOrNull(port);
+    if (member !== null && number !== null) knownPorts.set(keyOf(member.access), number);
+  }
+  const access = found.access.map((one) => {
+    if (!sharing.includes(one) || one.postgres?.endpoint == null) return one;
+    const port = knownPorts.get(keyOf(one));
+    return {
+      ...one,
+      postgres: { ...one.postgres, endpoint: port === undefined ? null : { ...one.postgres.endpoint, port } },
+    };
+  });
+  return { ...found, access, ...(sharing.some(isUnknown) ? { againMs: retryMs } : {}) };
+}
+
+/** Empty if the member does not answer, which its probe reports. */
+async function clusterRows({ member, endpoint, tls }: Access): Promise<readonly unknown[]> {
+  if (endpoint === null) return [];
+  const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint));
+  try {
+    return listOf(fieldsOf((await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body).members);
+  } catch (error) {
+    if (error instanceof StackError || (error instanceof Error && 'code' in error)) return [];
+    throw error;
+  } finally {
+    client.close();
+  }
+}
