@@ -3,6 +3,8 @@ import type { Frame } from './snapshot-codec.ts';
 
 /** As far back as deflate looks. */
 const windowBytes = 32 * 1_024;
+/** Recordings are passed between people, and a small record can inflate a thousandfold. */
+const limit = { maxOutputLength: 64 * 2 ** 20 };
 
 /**
  * What was said since the key, as the dictionary of what comes next: each frame is compressed as a part of one stream, and
@@ -33,11 +35,11 @@ export function createPacker(): (frame: Frame) => Buffer {
 export function createUnpacker(): (key: boolean, packed: Uint8Array) => Frame {
   const window = createWindow();
   return (key, packed) => {
-    const frame = { key, bytes: inflateRawSync(packed, window.options(key)) };
+    const frame = { key, bytes: inflateRawSync(packed, { ...window.options(key), ...limit }) };
     window.add(frame);
     return frame;
   };
 }
 
 export const packJson = (value: unknown): Buffer => deflateRawSync(JSON.stringify(value));
-export const unpackJson = (packed: Uint8Array): unknown => JSON.parse(inflateRawSync(packed).toString('utf8'));
+export const unpackJson = (packed: Uint8Array): unknown => JSON.parse(inflateRawSync(packed, limit).toString('utf8'));
