@@ -1,0 +1,119 @@
+import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { redirectWarnings } from '../../source/base/warnings.ts';
+import { fileFor } from '../../source/commands/stack/init.ts';
+import { composeDir } from '../../source/engine/compose/compose-dir.ts';
+import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
+import type { ContainerDetails } from '../../source/engine/types.ts';
+import { saidOf } from '../../source/systems/find/said.ts';
+import { survey } from '../../source/systems/find/survey.ts';
+import { details, fakeEngine } from '../helpers/fake-engine.ts';
+
+let root: string;
+let warnings: string[] = [];
+const here = (name = '') => join(root, 'here', name);
+const elsewhere = (name = '') => join(root, 'elsewhere', name);
+redirectWarnings((text) => warnings.push(text));
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'paws-folder-'));
+  for (const folder of [here(), elsewhere()]) mkdirSync(folder);
+  vi.spyOn(process, 'cwd').mockReturnValue(here());
+  warnings = [];
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(root, { recursive: true });
+});
+
+const folderLabel = 'com.docker.compose.project.working_dir';
+function redis(service: string, project: string, labels: Record<string, string>): ContainerDetails {
+  const base = details(service);
+  return { ...base, argv: ['redis-server'], labels, container: { ...base.container, project } };
+}
+const shipped = (service = 'redis1') =>
+  redis(service, 'paws', { [folderLabel]: elsewhere(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });
+/** Without the members that the shipped compose file expects but that have no container here. */
+async function look(project: string, ...all: ContainerDetails[]) {
+  const { topology, access } = await survey(await fakeEngine(all).connect(), all, { project });
+  const missing = topology.containers.filter(({ state }) => state === 'missing').map(({ name }) => name);
+  return { topology, access: access.filter(({ member }) => !missing.includes(member.container)) };
+}
+
+describe('.paws-top.yaml in the current directory', () => {
+  test('applies to the shipped stack, on top of a file in the package', async () => {
+    writeFileSync(elsewhere('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
+    writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
+    const { access } = await look('paws', shipped(), shipped('redis2'));
+    expect(access.map(({ member, credentials }) => [member.name, credentials.password])).toEqual([['redis1', 'mine']]);
+    expect((await saidOf([shipped()]))?.apps).toEqual([{ url: 'http://old/' }]);
+    expect(warnings).toEqual([]);
+  });
+
+  test.each([
+    ['another stack is watched', () => [redis('cache', 'paws', { [folderLabel]: elsewhere() })]],
+    ['it belongs to another running stack', () => [shipped(), redis('cache', 'shop', { [folderLabel]: here() })]],
+  ])('is ignored with a warning when %s', async (_, containers) => {
+    writeFileSync(here('.paws-top.yaml'), 'etcd: ["127.0.0.1:1"]');
+    expect((await look('paws', ...containers())).access).toHaveLength(1);
+    expect(warnings).toEqual([expect.stringContaining(`${here('.paws-top.yaml')} is ignored`)]);
+  });
+
+  test('an unknown service or receiver is reported once, and does not stop the monitoring', async () => {
+    writeFileSync(here('.paws-top.yaml'), 'notify: { slak: $UNSET }\nservices:\n  other: none\n  othre: none');
+    for (const _ of [1, 2]) expect((await look('paws', shipped(), shipped('other'))).access).toHaveLength(1);
+    expect(warnings).toEqual([
+      expect.stringMatching(/line 1: .*"slak".*did you mean "slack"/),
+      expect.stringMatching(/line 4: there is no service "othre".*did you mean "other"/),
+    ]);
+  });
+
+  test('init writes it for the shipped stack, but never inside the package', async () => {
+    const { topology } = await look('paws', shipped());
+    const { path, text } = fileFor(topology, [shipped()]);
+    expect(path).toBe(here('.paws-top.yaml'));
+    expect(text).toContain(`$schema=${join(composeDir(), 'schemas/paws-top.schema.json')}\n`);
+    vi.spyOn(process, 'cwd').mockReturnValue(composeDir());
+    expect(() => fileFor(topology, [shipped()])).toThrow(/inside the installed package/);
+  });
+});
+
+describe('.env in the current directory', () => {
+  const read = (content: string | Buffer) => {
+    writeFileSync(here('.env'), content);
+    return readShippedSettings(here(), {});
+  };
+
+  test("gives the shipped stack's settings and nothing of an application", async () => {
+    const text = 'COMPOSE_PROJECT_NAME=shop\nnot a variable\nPG=15432\nA="open\nexport PAWS_POSTGRES1_PORT=$PG\n';
+    expect(await read(text)).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
+    expect(await read(Buffer.from(`\uFEFF${text}`, 'utf16le'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
+    expect(warnings).toEqual([]);
+  });
+
+  test('a misspelt setting and a command are reported, without their values', async () => {
+    expect(await read('PAWS_POSTGRES_PORT=15432\nPAWS_NOTIFY_COMMAND=hunter2\nPAWS_PROJECT hunter2\n')).toEqual({});
+    expect(warnings).toEqual([
+      expect.stringMatching(/line 1: PAWS_POSTGRES_PORT .*did you mean PAWS_POSTGRES1_PORT/),
+      expect.stringMatching(/line 2: PAWS_NOTIFY_COMMAND is ignored/),
+      expect.stringMatching(/line 3: PAWS_PROJECT is ignored/),
+    ]);
+    expect(warnings.join()).not.toContain('hunter2');
+  });
+
+  test("the package's own file has only known settings", async () => {
+    expect(await readShippedSettings(composeDir(), {})).toMatchObject({ PAWS_PROJECT: 'paws' });
+    expect(warnings).toEqual([]);
+  });
+
+  test('a directory, an oversized file and variables that double on every line do no harm', async () => {
+    mkdirSync(elsewhere('.env'));
+    expect(await readShippedSettings(elsewhere(), {})).toEqual({});
+    expect(await read(`A=x\n${'A=$A$A\n'.repeat(60)}PAWS_PROJECT=$A`)).toEqual({});
+    truncateSync(here('.env'), 100e6);
+    expect(await readShippedSettings(here(), {})).toEqual({});
+    expect(warnings.at(-1)).toMatch(/too large/);
+  });
+});

@@ -1,0 +1,77 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, constants, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { runCli } from '../helpers/cli.ts';
+import { cli, plainEnvironment } from '../helpers/pty.ts';
+import { eventually } from '../helpers/stack.ts';
+import { within } from '../helpers/within.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'paws-limits-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const env = { XDG_STATE_HOME: folder, DOCKER_HOST: `unix://${folder}/no-engine.sock` };
+
+function fileWith(name: string, text: string, size = text.length): string {
+  const path = join(folder, name);
+  writeFileSync(path, text);
+  truncateSync(path, size);
+  return path;
+}
+const reportPeak = fileWith(
+  'peak.mjs',
+  "process.on('exit', () => console.error('peak', process.resourceUsage().maxRSS))",
+);
+const inputs = {
+  '100 MB': fileWith('big.yaml', 'steps:\n', 100e6),
+  'an endless device': '/dev/zero',
+  'many tokens within the size limit': fileWith('dense.yaml', `steps:\n${'  - wait: 1s\n'.repeat(70_000)}`),
+};
+const commands = [
+  [['drill', '--dry-run', '--file'], 64],
+  [['status', '--config'], 3],
+  [['doctor', '--config'], 64],
+] as const;
+
+test.each(Object.entries(inputs))('%s is refused within 2 s and 200 MB', async (_, path) => {
+  for (const [args, expected] of commands) {
+    const { code, stdout, stderr, ms } = await runCli([...args, path], {
+      env: { ...env, NODE_OPTIONS: `--import=${reportPeak}` },
+    });
+    expect([args[0], code, stdout + stderr]).toEqual([args[0], expected, expect.stringMatching(/too\s+large/)]);
+    expect(Number(/peak (\d+)/.exec(stderr)?.[1]) * 1024).toBeLessThan(200e6);
+    within(ms, 2_000);
+  }
+});
+
+test('an endless pipe is refused, and a valid one can be used more than once', async () => {
+  const piped = (script: string) => runCli(['-c', script, process.execPath, cli], { command: 'bash', env });
+  expect(await piped('"$0" "$1" drill --file <(yes)')).toMatchObject({
+    code: 64,
+    stderr: expect.stringContaining('too large'),
+  });
+  const { stdout } = await piped(`"$0" "$1" doctor --json --config <(echo '{ stack: piped, redis: ["127.0.0.1:1"] }')`);
+  expect(JSON.parse(stdout)).toMatchObject({ stack: 'piped' });
+});
+
+test.each(commands)('Ctrl+C ends %j while it waits for its file', async (args) => {
+  const pipe = join(folder, `${args[0]}.pipe`);
+  execFileSync('mkfifo', [pipe]);
+  const child = spawn(process.execPath, [cli, ...args, pipe], { env: plainEnvironment(env), stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  // Opening a pipe for writing without blocking succeeds only once it has a reader.
+  const writer = await eventually(() => {
+    try {
+      return openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK);
+    } catch {
+      return null;
+    }
+  }, 30_000);
+  const sentAt = performance.now();
+  child.kill('SIGINT');
+  const [code, signal] = await exited;
+  closeSync(writer);
+  within(performance.now() - sentAt, 1_000);
+  expect(code === 130 || signal === 'SIGINT').toBe(true);
+});
