@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { recreateActions } from '../../source/actions/container-recreate.ts';
+import { targetsOf } from '../../source/drills/targets.ts';
+import { report } from '../../source/stack/assess.ts';
+import { eventsBetween } from '../../source/stack/differences.ts';
+import type { Snapshot } from '../../source/stack/snapshot.ts';
+import { discover } from '../../source/systems/find/discovery.ts';
+import { insideOf } from '../../source/systems/kit/connection-parts.ts';
+import { fakeMeans, seeing, service } from '../actions/fake-means.ts';
+import { containerWith } from '../engine/containers.ts';
+import { fakeEngine } from '../helpers/fake-engine.ts';
+import { healthySnapshot } from '../helpers/snapshots.ts';
+
+/** redis1 to redis3 as the replicas cache-1 to cache-3 of one service. */
+function scaled(): Snapshot {
+  const snapshot = healthySnapshot();
+  const rename = (name: string): string => name.replace('redis', 'cache-');
+  return {
+    ...snapshot,
+    containers: snapshot.containers.map((one) =>
+      one.role === 'redis' ? { ...one, service: 'cache', replica: rename(one.service ?? '') } : one,
+    ),
+    redis: snapshot.redis?.map((member) => ({ ...member, name: rename(member.name) })) ?? null,
+  };
+}
+
+test('a drill finds a scaled member by its name and by its container', () => {
+  for (const member of ['cache-2', 'paws-redis2-1']) {
+    expect(targetsOf({ member }, seeing(scaled()))).toMatchObject([{ name: 'cache-2', container: 'paws-redis2-1' }]);
+  }
+});
+
+test('a master that is only renamed is no failover', () => {
+  const { known } = eventsBetween(null, report(healthySnapshot()), 0);
+  expect(eventsBetween(known, report(scaled()), 1).events).toEqual([]);
+});
+
+test('recreating one replica names the others that Compose recreates with it, and Enter cancels', async () => {
+  const { means, running } = fakeMeans(scaled());
+  const target = { ...service('redis2'), name: 'cache-2', member: 'cache-2' };
+  const preview = await recreateActions[0]?.preview({ ...running([target]), means });
+  expect(preview?.effects.join()).toMatch(/cache-1 and cache-3 will be recreated/);
+  expect(preview?.choices[0]?.id).toBe('leave');
+});
+
+test('connection strings for the network name each replica of a scaled etcd', async () => {
+  const containers = ['1', '2'].map((number) =>
+    containerWith({
+      argv: ['etcd'],
+      labels: { 'com.docker.compose.container-number': number },
+      container: { id: number, name: `p-etcd-${number}`, service: 'etcd', project: 'p' },
+    }),
+  );
+  const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'p' });
+  expect(insideOf(access, { access, containers }, 2_379)).toEqual([
+    { name: 'etcd-1', host: 'p-etcd-1', port: 2_379 },
+    { name: 'etcd-2', host: 'p-etcd-2', port: 2_379 },
+  ]);
+});
