@@ -1,9 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { connectionStrings, createConnections } from '../../source/actions/connections.ts';
 import { operated } from '../../source/actions/operated.ts';
 import type { Access, ContainerDetails } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
+import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
 import type { Connection } from '../../source/systems/kit/console-types.ts';
 import { containerWith, fullStack } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
@@ -40,11 +42,32 @@ test('Postgres: the application’s user, all published ports, and a server that
     `jdbc:postgresql://${hosts}/paws?user=paws&password=secret-of-paws-app-password&targetServerType=primary&connectTimeout=3&hostRecheckSeconds=2`,
   );
   expect(named(all, 'SQLAlchemy').shown).toBe(
-    'postgresql+psycopg://paws:…@/paws?host=127.0.0.1:5432&host=127.0.0.1:5433&host=127.0.0.1:5434&target_session_attrs=read-write&connect_timeout=3',
+    'postgresql+psycopg://paws:…@/paws?host=127.0.0.1,127.0.0.1,127.0.0.1&port=5432,5433,5434&target_session_attrs=read-write&connect_timeout=3',
   );
   expect(named(all, `the leader now, ${seen.patroni?.leader}`).shown).toMatch(
     /^postgresql:\/\/paws:…@127\.0\.0\.1:543\d\/paws\?connect_timeout=3$/,
   );
+});
+
+test('node-postgres is offered only strings with one host, the shipped HAProxy among them', async () => {
+  const { access, containers } = await ways();
+  const ports = [5_000, 5_001, 7_000].map((port) => ({ port, hostIp: '127.0.0.1', hostPort: port + 10_000 }));
+  const configuration = readFileSync(new URL('../../compose/proxy/haproxy.cfg', import.meta.url), 'utf8');
+  const proxy: Access = {
+    member: { name: 'haproxy', system: 'haproxy', container: 'paws-haproxy-1', aliases: [] },
+    endpoint: { via: 'published', host: '127.0.0.1', port: 17_000 },
+    credentials: { username: null, password: null },
+    postgres: null,
+    tls: false,
+    told: parseHaproxy(configuration, {}).routes,
+  };
+  const container = containerWith({ ports, container: { name: 'paws-haproxy-1', service: 'haproxy' } });
+  const all = connectionStrings(systems, { access: [...access, proxy], containers: [...containers, container] }, seen);
+  const hosts = all.flatMap(({ clients, shown }) =>
+    clients.includes('node-postgres') ? (/@([^/]+)/.exec(shown)?.[1] ?? []) : [],
+  );
+  expect(hosts).toEqual([expect.stringMatching(/^127\.0\.0\.1:543\d$/), '127.0.0.1:15000', 'haproxy:5000']);
+  expect(named(all, 'node-postgres').shown).toContain('user: "paws", password: "…", database: "paws"');
 });
 
 test('Redis: by the Sentinels as each client wants it, their addresses mapped to published ports', async () => {
@@ -56,7 +79,7 @@ test('Redis: by the Sentinels as each client wants it, their addresses mapped to
   );
   expect(ioredis.secret).toContain('password: "secret-of-redis-password", sentinelPassword: "secret-of-sentinels"');
   expect(named(all, 'redis-py').secret).toBe(
-    'Sentinel([("127.0.0.1", 26379), ("127.0.0.1", 26380), ("127.0.0.1", 26381)], sentinel_kwargs={"password": "secret-of-sentinels"}, password="secret-of-redis-password", socket_timeout=3).master_for("paws-redis-master")',
+    'Sentinel([("127.0.0.1", 26379), ("127.0.0.1", 26380), ("127.0.0.1", 26381)], sentinel_kwargs={"password": "secret-of-sentinels", "socket_timeout": 3}, password="secret-of-redis-password", socket_timeout=3).master_for("paws-redis-master")',
   );
   expect(named(all, 'redis-py').note).toMatch(/works where the engine runs on this very Linux/);
   expect(named(all, 'Spring').secret.split('\n')).toEqual([
@@ -66,7 +89,7 @@ test('Redis: by the Sentinels as each client wants it, their addresses mapped to
     'spring.data.redis.password=secret-of-redis-password',
   ]);
   expect(named(all, `the Redis master now, ${seen.redis?.master}`).secret).toMatch(
-    /^redis:\/\/:secret-of-redis-password@127\.0\.0\.1:63(79|80|81)\/0$/,
+    /^redis:\/\/default:secret-of-redis-password@127\.0\.0\.1:63(79|80|81)\/0$/,
   );
 });
 
@@ -119,8 +142,8 @@ test('odd passwords are written as each syntax wants them, and none shows', asyn
   expect(named(all, 'psql, libpq: writes').secret).toContain('/postgres?');
   expect(named(all, 'JDBC').secret).toContain(`user=post%20gres&password=${encoded}&`);
   expect(named(all, 'ioredis').secret).toContain(`password: ${JSON.stringify(odd)}`);
-  expect(named(all, 'Spring').secret).toContain('password=p@ss/w "or\\\\d"&?%…');
-  expect(named(all, 'etcd').secret).toContain(` ETCDCTL_USER=root:${odd}`);
+  expect(named(all, 'Spring').secret).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');
+  expect(named(all, 'etcd').secret).toContain(` ETCDCTL_USER=root:'${odd}'`);
   for (const { shown } of all) expect(shown).not.toMatch(/p@ss|p%40ss/);
 });
 

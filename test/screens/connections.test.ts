@@ -15,18 +15,21 @@ const spring = (password: string) =>
 const known: readonly Connection[] = [
   {
     title: 'psql, libpq: writes',
+    clients: ['psql', 'psycopg', 'pgx'],
     shown: uri('…'),
     secret: uri('s3cret'),
     note: 'Each connection is made anew to whoever leads then; after a change of the leader the old ones break.',
   },
   {
     title: 'Spring, by Sentinel',
+    clients: ['Spring Boot 3'],
     shown: spring('…'),
     secret: spring('s3cret'),
     note: 'The Sentinels name the master by its address in the stack’s network.',
   },
   {
     title: 'etcd',
+    clients: ['etcdctl'],
     shown: 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379',
     secret: 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379',
     note: null,

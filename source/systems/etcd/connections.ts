@@ -26,9 +26,22 @@ function variables(title: string, places: readonly Place[], members: readonly Ac
   const { username, password: secret } = credentialsOf(members);
   const endpoints = places.map((place) => `${scheme}://${hostPort(place)}`).join(',');
   return [
-    connection(title, (password) => {
-      const user = secret === null ? '' : ` ETCDCTL_USER=${username ?? 'root'}:${password(secret, (text) => text)}`;
-      return `ETCDCTL_ENDPOINTS=${endpoints}${user}`;
-    }),
+    connection(
+      title,
+      ['etcdctl'],
+      (password) => {
+        const user =
+          secret === null ? '' : ` ETCDCTL_USER=${shellWord(username ?? 'root')}:${password(secret, shellWord)}`;
+        return `ETCDCTL_ENDPOINTS=${shellWord(endpoints)}${user}`;
+      },
+      `Put it before the command in a shell.${scheme === 'https' ? tlsNote : ''}`,
+    ),
   ];
 }
+
+const tlsNote =
+  ' Add ETCDCTL_CACERT for a private CA, and ETCDCTL_CERT and ETCDCTL_KEY if etcd requires a client certificate.';
+
+/** Quoted for a POSIX shell where that is needed. */
+const shellWord = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

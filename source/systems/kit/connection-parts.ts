@@ -1,8 +1,9 @@
-import { byName, isTunnel, type System } from '../../base/topology.ts';
+import { byName, isTunnel, type System, withoutHost } from '../../base/topology.ts';
+import { withReplicaNames } from '../../engine/replicas.ts';
 import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import { nobody } from '../find/finding.ts';
-import type { Connection } from './console-types.ts';
+import type { ClientName, Connection } from './console-types.ts';
 
 export type Ways = {
   readonly access: readonly Access[];
@@ -30,19 +31,32 @@ export const hostPort = ({ host, port }: Pick<Place, 'host' | 'port'>): string =
 /** What stands for a password that is not shown. */
 const hidden = '…';
 
+/** Writes a password, or the placeholder for it; '' where there is none. */
+export type Password = (value: string | null, encode?: (text: string) => string) => string;
+
+/** For a part of a URL. Also encodes what `encodeURIComponent` leaves, so that the URL can be pasted between single quotes. */
+export const percentEncoded = (text: string): string =>
+  encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
+
+/** A password as a string literal of JavaScript or Python; '' where there is none. */
+export const passwordLiteral = (password: Password, value: string | null): string =>
+  password(value, quoted).replace(/^…$/, '"…"');
+
 /**
  * A string in both its forms, made by one function of what stands in for each password. `encode`: as the string's own
  * syntax has it.
  */
 export function connection(
   title: string,
-  make: (password: (value: string | null, encode?: (text: string) => string) => string) => string,
+  clients: readonly ClientName[],
+  make: (password: Password) => string,
   note: string | null = null,
 ): Connection {
   return {
     title,
+    clients,
     shown: make((value) => (value === null ? '' : hidden)),
-    secret: make((value, encode = encodeURIComponent) => (value === null ? '' : encode(value))),
+    secret: make((value, encode = percentEncoded) => (value === null ? '' : encode(value))),
     note,
   };
 }
@@ -85,8 +99,17 @@ export const insideOf = (
 ): readonly Place[] =>
   members.flatMap((member) => {
     const details = detailsOf(member, ways);
-    const host = details?.container.service;
-    return details === undefined || host == null
-      ? []
-      : [{ name: member.member.name, host, port: portInside(endpoint(member), details, usual) }];
+    if (details === undefined || details.container.service === null) return [];
+    const host = hostInside(details, ways);
+    return [{ name: member.member.name, host, port: portInside(endpoint(member), details, usual) }];
   });
+
+/** The name of a scaled service resolves to any of its replicas; Compose also registers each container's own name. */
+function hostInside({ container, labels }: ContainerDetails, { containers }: Ways): string {
+  const isScaled =
+    labels['com.docker.compose.container-number'] !== undefined &&
+    withReplicaNames(containers).some(
+      (other) => other.container.id === container.id && other.container.replica !== undefined,
+    );
+  return isScaled || container.service === null ? withoutHost(container.name) : container.service;
+}

@@ -31,10 +31,26 @@ export type ConsoleEnd = {
   readonly unread: boolean;
 };
 
+/** A program or library that a connection string is written for. */
+export type ClientName =
+  | 'psql'
+  | 'psycopg'
+  | 'pgx'
+  | 'JDBC'
+  | 'SQLAlchemy 2'
+  | 'node-postgres'
+  | 'redis-cli'
+  | 'ioredis'
+  | 'redis-py'
+  | 'Spring Boot 3'
+  | 'etcdctl';
+
 /** One connection string. */
 export type Connection = {
   /** `psql, writes`, `JDBC`, `Redis by Sentinel`. */
   readonly title: string;
+  /** The clients that it works with; test/advice/clients.long.ts runs it with each. */
+  readonly clients: readonly ClientName[];
   /** With `…` for the password. */
   readonly shown: string;
   /** With the password. Never drawn. */

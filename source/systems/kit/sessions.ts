@@ -50,6 +50,12 @@ export type Scanned = Scan & { readonly largest: readonly LargeKey[] };
 /** What helps a client that stays with the former leader, that is back late, or whose requests hang. */
 export type Cure = { readonly of: 'stranded' | 'late' | 'hangs'; readonly text: string; readonly source: string };
 
+/** What a client runs on, as far as that decides which driver it has. */
+export type Runtime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
+
+/** A cure that is given only to clients of these runtimes; without `runtimes`, to all. */
+export type RuntimeCure = Cure & { readonly runtimes?: readonly Runtime[] };
+
 /** Where a member's log is: the id of its container. */
 export type MemberLog = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
 
@@ -68,7 +74,7 @@ export type Clients = {
   readonly writing?: (sessions: readonly Session[], way: Access, log: MemberLog) => Promise<readonly Session[]>;
   /** Whether that member led before the one that does now, and not long ago. */
   readonly hasLed?: (of: Stranded, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
-  readonly cures?: readonly Cure[];
+  readonly cures?: readonly RuntimeCure[];
 };
 
 /** The member that a row is of: `key` is the row's own among those of all. */

@@ -1,25 +1,43 @@
-import type { Access, ContainerDetails, Credentials } from '../../engine/types.ts';
+import { memberAt } from '../../base/members.ts';
+import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
 import { nobody } from '../find/finding.ts';
+import type { HaproxyConfiguration } from '../haproxy/configuration.ts';
 import {
   connection,
   detailsOf,
   hostPort,
   insideOf,
+  type Password,
   type Place,
+  passwordLiteral,
+  percentEncoded,
+  quoted,
   reachable,
   type Strings,
+  type Ways,
   waysTo,
 } from '../kit/connection-parts.ts';
-import type { Connection } from '../kit/console-types.ts';
+import type { ClientName, Connection } from '../kit/console-types.ts';
+import { nodePostgresSnippet } from './node-postgres.ts';
 
 export const postgresConnections: Strings = (ways, report) => {
   const members = waysTo('patroni', ways);
   const containers = members.flatMap((member) => detailsOf(member, ways) ?? []);
   const endpoint = ({ postgres }: Access) => postgres?.endpoint ?? null;
   const known = { user: databaseUser(members, containers), leader: report?.patroni?.leader ?? null };
+  const here = { ...known, places: reachable(members, endpoint) };
+  const inside = { ...known, places: insideOf(members, ways, 5_432, endpoint) };
+  const proxies = proxiesOf(members, ways);
+  const note = 'HAProxy follows the leader, so this works for clients that take only one host.';
   return {
-    here: fromHere({ ...known, places: reachable(members, endpoint) }),
-    inside: fromInside({ ...known, places: insideOf(members, ways, 5_432, endpoint) }),
+    here: [
+      ...fromHere(here),
+      ...proxies.here.map((place) => oneHost(`through ${place.name}: writes`, here, place, note)),
+    ],
+    inside: [
+      ...fromInside(inside),
+      ...proxies.inside.map((place) => oneHost(`in its network: ${place.name}`, inside, place, note)),
+    ],
   };
 };
 
@@ -48,71 +66,120 @@ type Postgres = {
 const timeout = 3;
 
 /** libpq tells writable from read-only by asking the server, so that it goes along with a leader that moves. */
-const libpqUri = (
-  { places, user }: Postgres,
-  password: (value: string | null) => string,
-  parameters: string,
-): string => {
-  const who =
-    user.username === null ? '' : `${encodeURIComponent(user.username)}${secretPart(password(user.password))}@`;
-  return `postgresql://${who}${places.map(hostPort).join(',')}/${encodeURIComponent(user.database)}?${parameters}`;
+const libpqUri = ({ places, user }: Postgres, password: Password, parameters: string): string => {
+  const who = user.username === null ? '' : `${percentEncoded(user.username)}${secretPart(password(user.password))}@`;
+  return `postgresql://${who}${places.map(hostPort).join(',')}/${percentEncoded(user.database)}?${parameters}`;
 };
 const secretPart = (password: string): string => (password === '' ? '' : `:${password}`);
 
-/**
- * By libpq (psql, psycopg, Go's pgx, Rust's tokio-postgres read the same), JDBC (`targetServerType`, jdbc.postgresql.org)
- * and SQLAlchemy, which wants each host in the query ("Specifying multiple fallback hosts" in its PostgreSQL dialect).
- */
+const listsHosts: readonly ClientName[] = ['psql', 'psycopg', 'pgx'];
+const anyClient: readonly ClientName[] = [...listsHosts, 'node-postgres'];
+const writes = `target_session_attrs=read-write&connect_timeout=${timeout}`;
+
 function fromHere(postgres: Postgres): readonly Connection[] {
-  const { places, user, leader } = postgres;
+  const { places, leader } = postgres;
   if (places.length === 0) return [];
-  const leads = places.find(({ name }) => name === leader);
-  const writes = `target_session_attrs=read-write&connect_timeout=${timeout}`;
-  const who = user.username ?? '';
   return [
     connection(
       'psql, libpq: writes',
+      listsHosts,
       (password) => libpqUri(postgres, password, writes),
-      'Each connection is made anew to whoever leads then; after a change of the leader the old ones break.',
+      'Each new connection goes to the current leader. node-postgres rejects this URL.',
     ),
     connection(
       'psql, libpq: reads',
+      listsHosts,
       (password) => libpqUri(postgres, password, `target_session_attrs=prefer-standby&connect_timeout=${timeout}`),
-      'A replica, else the leader; libpq 14 or later. What a replica has may be a moment old.',
+      'Connects to a replica, else to the leader; requires libpq 14 or later. A replica may lag behind.',
     ),
-    connection('JDBC: writes', (password) => {
-      const secret = password(user.password);
-      const parameters = [
-        ...(who === '' ? [] : [`user=${encodeURIComponent(who)}`]),
-        ...(secret === '' ? [] : [`password=${secret}`]),
-        'targetServerType=primary',
-        `connectTimeout=${timeout}`,
-        'hostRecheckSeconds=2',
-      ];
-      return `jdbc:postgresql://${places.map(hostPort).join(',')}/${encodeURIComponent(user.database)}?${parameters.join('&')}`;
-    }),
-    connection('SQLAlchemy: writes', (password) => {
-      const hosts = places.map((place) => `host=${hostPort(place)}`).join('&');
-      return `postgresql+psycopg://${encodeURIComponent(who)}${secretPart(password(user.password))}@/${encodeURIComponent(user.database)}?${hosts}&${writes}`;
-    }),
-    ...(leads === undefined
-      ? []
-      : [
-          connection(
-            `the leader now, ${leads.name}`,
-            (password) => libpqUri({ ...postgres, places: [leads] }, password, `connect_timeout=${timeout}`),
-            'For clients that take one host only, such as node-postgres. It does not follow.',
-          ),
-        ]),
+    connection('JDBC: writes', ['JDBC'], (password) => jdbcUrl(postgres, password)),
+    connection(
+      'SQLAlchemy: writes',
+      ['SQLAlchemy 2'],
+      (password) => sqlalchemyUrl(postgres, password),
+      'Uses psycopg 3.',
+    ),
+    connection(
+      'node-postgres: writes',
+      ['node-postgres'],
+      (password) => nodeSnippet(postgres, password),
+      'Add ssl to the options if the server requires TLS.',
+    ),
+    ...places
+      .filter(({ name }) => name === leader)
+      .map((place) => oneHost(`the leader now, ${place.name}`, postgres, place, 'It does not follow the leader.')),
   ];
+}
+
+const oneHost = (title: string, postgres: Postgres, place: Place, note: string): Connection =>
+  connection(
+    title,
+    anyClient,
+    (password) => libpqUri({ ...postgres, places: [place] }, password, `connect_timeout=${timeout}`),
+    note,
+  );
+
+/** jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
+function jdbcUrl({ places, user }: Postgres, password: Password): string {
+  const parameters = [
+    ...(user.username === null ? [] : [`user=${percentEncoded(user.username)}`]),
+    ...(user.password === null ? [] : [`password=${password(user.password)}`]),
+    'targetServerType=primary',
+    `connectTimeout=${timeout}`,
+    'hostRecheckSeconds=2',
+  ];
+  return `jdbc:postgresql://${places.map(hostPort).join(',')}/${percentEncoded(user.database)}?${parameters.join('&')}`;
+}
+
+/** SQLAlchemy takes several hosts only in the query. Unlike `host=HOST:PORT`, libpq's two lists can hold IPv6 addresses. */
+function sqlalchemyUrl({ places, user }: Postgres, password: Password): string {
+  const hosts = `host=${places.map(({ host }) => host).join(',')}&port=${places.map(({ port }) => port).join(',')}`;
+  const login = `${percentEncoded(user.username ?? '')}${secretPart(password(user.password))}`;
+  return `postgresql+psycopg://${login}@/${percentEncoded(user.database)}?${hosts}&${writes}`;
+}
+
+function nodeSnippet({ places, user }: Postgres, password: Password): string {
+  const options = [
+    ...(user.username === null ? [] : [`user: ${quoted(user.username)}`]),
+    ...(user.password === null ? [] : [`password: ${passwordLiteral(password, user.password)}`]),
+    `database: ${quoted(user.database)}`,
+  ];
+  return nodePostgresSnippet({ places, options, timeoutMs: timeout * 1_000 });
 }
 
 /** For containers on the same network. */
 const fromInside = (postgres: Postgres): readonly Connection[] =>
   postgres.places.length === 0
     ? []
-    : [
-        connection('in its network: libpq', (password) =>
-          libpqUri(postgres, password, `target_session_attrs=read-write&connect_timeout=${timeout}`),
-        ),
-      ];
+    : [connection('in its network: libpq', listsHosts, (password) => libpqUri(postgres, password, writes))];
+
+/** The ports at which HAProxy forwards to the leader of these members, from this machine and inside the network. */
+function proxiesOf(
+  members: readonly Access[],
+  ways: Ways,
+): { readonly here: readonly Place[]; readonly inside: readonly Place[] } {
+  const isMember = ([name, address]: readonly [string, string]): boolean =>
+    memberAt(
+      members.map(({ member }) => member),
+      address,
+    ) !== null || members.some(({ member }) => member.name === name);
+  const found = waysTo('haproxy', ways).flatMap((proxy) => {
+    const routes = Object.values((proxy.told ?? {}) as HaproxyConfiguration['routes']);
+    const port = routes.find(
+      ({ wants, servers }) => wants === 'writes' && Object.entries(servers).some(isMember),
+    )?.port;
+    return port == null ? [] : [{ proxy, port }];
+  });
+  return {
+    here: found.flatMap(({ proxy, port }) => reachable([proxy], () => otherPort(proxy, port, ways))),
+    inside: found.flatMap(({ proxy, port }) => insideOf([proxy], ways, port, () => null)),
+  };
+}
+
+/** Another port of a member, reached in the same manner as the one that is monitored; null: it is not published. */
+function otherPort(member: Access, port: number, ways: Ways): Endpoint | null {
+  const { endpoint } = member;
+  if (endpoint?.via !== 'published') return endpoint && { ...endpoint, port };
+  const published = detailsOf(member, ways)?.ports.find((binding) => binding.port === port)?.hostPort;
+  return published == null ? null : { ...endpoint, port: published };
+}

@@ -5,7 +5,10 @@ import {
   detailsOf,
   hostPort,
   insideOf,
+  type Password,
   type Place,
+  passwordLiteral,
+  percentEncoded,
   portInside,
   quoted,
   reachable,
@@ -70,95 +73,133 @@ const insideOnly =
  * redis-py (redis.sentinel.Sentinel), Spring (spring.data.redis.sentinel.*).
  */
 function fromHere(redis: Redis): readonly Connection[] {
-  const { nodes, credentials, tls } = redis;
-  const master = nodes.find(({ name }) => name === redis.master);
+  const master = redis.nodes.filter(({ name }) => name === redis.master);
   return [
     ...bySentinels(redis),
-    ...(master === undefined
-      ? []
-      : [
-          connection(
-            `the Redis master now, ${master.name}`,
-            (password) => {
-              const secret = password(credentials.node.password);
-              const who = credentials.node.username === null ? '' : encodeURIComponent(credentials.node.username);
-              return `redis${tls.node ? 's' : ''}://${who === '' && secret === '' ? '' : `${who}:${secret}@`}${hostPort(master)}/0`;
-            },
-            'It does not follow: after a failover this is a replica, which refuses writes.',
-          ),
-        ]),
+    ...master.map((place) =>
+      connection(
+        `the Redis master now, ${place.name}`,
+        ['redis-cli', 'ioredis', 'redis-py'],
+        (password) => urlOf(redis, place, password),
+        withTlsNote(redis, 'It does not follow: after a failover this is a replica, which refuses writes.'),
+      ),
+    ),
   ];
 }
 
-function bySentinels({ sentinels, masterName, credentials, mapped, tls }: Redis): readonly Connection[] {
+/** redis-cli sends the empty user of `redis://:PASSWORD@` as it is, and Redis refuses it; `default` exists since Redis 6. */
+function urlOf({ credentials: { node }, tls }: Redis, place: Place, password: Password): string {
+  const isOpen = node.username === null && node.password === null;
+  const login = isOpen ? '' : `${percentEncoded(node.username ?? 'default')}:${password(node.password)}@`;
+  return `redis${tls.node ? 's' : ''}://${login}${hostPort(place)}/0`;
+}
+
+const withTlsNote = ({ tls }: Redis, note: string): string =>
+  tls.node || tls.sentinel ? `${note} Add your CA and a client certificate if the server requires them.` : note;
+
+type Monitored = Redis & { readonly masterName: string };
+
+function bySentinels(redis: Redis): readonly Connection[] {
+  const { sentinels, masterName, mapped } = redis;
   if (sentinels.length === 0 || masterName === null) return [];
-  const { node, sentinel } = credentials;
-  type Password = Parameters<Parameters<typeof connection>[1]>[0];
-  const field = (name: string, value: string): string[] => (value === '' ? [] : [`${name}${value}`]);
-  /** Quoted where there is one; `…` stays as it is. */
-  const text = (password: Password, value: string | null): string =>
-    value === null ? '' : password(value, quoted).replace(/^…$/, '"…"');
+  const monitored = { ...redis, masterName };
+  const noted = (always: string, ifMapped: string): string =>
+    withTlsNote(redis, mapped.length === 0 ? always : `${always} ${ifMapped}`);
   return [
     connection(
       'ioredis, by Sentinel',
-      (password) => {
-        const hosts = sentinels.map(({ host, port }) => `{ host: ${quoted(host)}, port: ${port} }`).join(', ');
-        const nat = mapped.map(
-          ({ inside, place }) => `${quoted(inside)}: { host: ${quoted(place.host)}, port: ${place.port} }`,
-        );
-        const options = [
-          `sentinels: [${hosts}]`,
-          `name: ${quoted(masterName)}`,
-          ...(node.username === null ? [] : [`username: ${quoted(node.username)}`]),
-          ...field('password: ', text(password, node.password)),
-          ...field('sentinelPassword: ', text(password, sentinel.password)),
-          ...(tls.node ? ['tls: {}'] : []),
-          ...(tls.sentinel ? ['enableTLSForSentinelMode: true', 'sentinelTLS: {}'] : []),
-          ...(nat.length === 0 ? [] : [`natMap: { ${nat.join(', ')} }`]),
-        ];
-        return `new Redis({ ${options.join(', ')} })`;
-      },
-      mapped.length === 0 ? null : 'natMap has the published ports in place of the addresses that the Sentinels name.',
+      ['ioredis'],
+      (password) => ioredisSnippet(monitored, password),
+      noted(
+        'Import Redis from ioredis.',
+        'natMap has the published ports in place of the addresses that the Sentinels name.',
+      ),
     ),
     connection(
       'redis-py, by Sentinel',
-      (password) => {
-        const hosts = sentinels.map(({ host, port }) => `(${quoted(host)}, ${port})`).join(', ');
-        const guarded = text(password, sentinel.password);
-        const options = [
-          `[${hosts}]`,
-          ...(guarded === '' && !tls.sentinel
-            ? []
-            : [
-                `sentinel_kwargs={${[...(guarded === '' ? [] : [`"password": ${guarded}`]), ...(tls.sentinel ? ['"ssl": True'] : [])].join(', ')}}`,
-              ]),
-          ...(node.username === null ? [] : [`username=${quoted(node.username)}`]),
-          ...field('password=', text(password, node.password)),
-          ...(tls.node ? ['ssl=True'] : []),
-          'socket_timeout=3',
-        ];
-        return `Sentinel(${options.join(', ')}).master_for(${quoted(masterName)})`;
-      },
-      mapped.length === 0 ? null : insideOnly,
+      ['redis-py'],
+      (password) => redisPySnippet(monitored, password),
+      noted('Import Sentinel from redis.sentinel.', insideOnly),
     ),
     connection(
       'Spring, by Sentinel',
-      (password) =>
-        [
-          `spring.data.redis.sentinel.master=${masterName}`,
-          `spring.data.redis.sentinel.nodes=${sentinels.map(hostPort).join(',')}`,
-          ...field('spring.data.redis.sentinel.password=', password(sentinel.password, property)),
-          ...(node.username === null ? [] : [`spring.data.redis.username=${property(node.username)}`]),
-          ...field('spring.data.redis.password=', password(node.password, property)),
-          ...(tls.node ? ['spring.data.redis.ssl.enabled=true'] : []),
-        ].join('\n'),
-      mapped.length === 0 ? null : insideOnly,
+      ['Spring Boot 3'],
+      (password) => springProperties(monitored, password),
+      noted('Add it to application.properties.', insideOnly),
     ),
   ];
 }
 
-/** As a value of a .properties file. */
-const property = (text: string): string => text.replaceAll('\\', '\\\\');
+/** A paused Sentinel accepts connections and never answers; without a timeout a client does not try the next one. */
+const timeoutSeconds = 3;
+
+const field = (name: string, value: string): readonly string[] => (value === '' ? [] : [`${name}${value}`]);
+const optional = (value: string | null, encode = quoted): string => (value === null ? '' : encode(value));
+
+function ioredisSnippet(
+  { sentinels, masterName, credentials: { node, sentinel }, mapped, tls }: Monitored,
+  password: Password,
+): string {
+  const address = ({ host, port }: Place): string => `{ host: ${quoted(host)}, port: ${port} }`;
+  const nat = mapped.map(({ inside, place }) => `${quoted(inside)}: ${address(place)}`);
+  const options = [
+    `sentinels: [${sentinels.map(address).join(', ')}]`,
+    `name: ${quoted(masterName)}`,
+    `sentinelCommandTimeout: ${timeoutSeconds * 1_000}`,
+    ...field('username: ', optional(node.username)),
+    ...field('password: ', passwordLiteral(password, node.password)),
+    ...field('sentinelUsername: ', optional(sentinel.username)),
+    ...field('sentinelPassword: ', passwordLiteral(password, sentinel.password)),
+    ...(tls.node ? ['tls: {}', 'enableTLSForSentinelMode: true'] : []),
+    ...(tls.sentinel ? ['sentinelTLS: {}'] : []),
+    ...(nat.length === 0 ? [] : [`natMap: { ${nat.join(', ')} }`]),
+  ];
+  return `new Redis({ ${options.join(', ')} })`;
+}
+
+function redisPySnippet(
+  { sentinels, masterName, credentials: { node, sentinel }, tls }: Monitored,
+  password: Password,
+): string {
+  // Where sentinel_kwargs is given, the Sentinels do not inherit socket_timeout (redis/sentinel.py, Sentinel.__init__).
+  const ofSentinels = [
+    ...field('"username": ', optional(sentinel.username)),
+    ...field('"password": ', passwordLiteral(password, sentinel.password)),
+    ...(tls.sentinel ? ['"ssl": True'] : []),
+    `"socket_timeout": ${timeoutSeconds}`,
+  ];
+  const options = [
+    `[${sentinels.map(({ host, port }) => `(${quoted(host)}, ${port})`).join(', ')}]`,
+    `sentinel_kwargs={${ofSentinels.join(', ')}}`,
+    ...field('username=', optional(node.username)),
+    ...field('password=', passwordLiteral(password, node.password)),
+    ...(tls.node ? ['ssl=True'] : []),
+    `socket_timeout=${timeoutSeconds}`,
+  ];
+  return `Sentinel(${options.join(', ')}).master_for(${quoted(masterName)})`;
+}
+
+const springProperties = (
+  { sentinels, masterName, credentials: { node, sentinel }, tls }: Monitored,
+  password: Password,
+): string =>
+  [
+    `sentinel.master=${property(masterName)}`,
+    `sentinel.nodes=${sentinels.map(hostPort).join(',')}`,
+    ...field('sentinel.username=', optional(sentinel.username, property)),
+    ...field('sentinel.password=', password(sentinel.password, property)),
+    ...field('username=', optional(node.username, property)),
+    ...field('password=', password(node.password, property)),
+    ...(tls.node ? ['ssl.enabled=true'] : []),
+  ]
+    .map((line) => `spring.data.redis.${line}`)
+    .join('\n');
+
+/** A value of a .properties file, which is read as ISO 8859-1 and loses leading spaces (java.util.Properties.load). */
+const property = (text: string): string =>
+  text
+    .replaceAll('\\', '\\\\')
+    .replace(/^ |[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** For containers on the same network. */
 const fromInside = ({ sentinels, masterName }: Pick<Redis, 'sentinels' | 'masterName'>): readonly Connection[] =>
@@ -167,7 +208,8 @@ const fromInside = ({ sentinels, masterName }: Pick<Redis, 'sentinels' | 'master
     : [
         connection(
           'in its network: Sentinels',
+          ['Spring Boot 3'],
           () => sentinels.map(hostPort).join(','),
-          `The master's group is called ${masterName}; ask for its password by the strings above.`,
+          `The value of sentinel.nodes; other clients take the same addresses. The master is called ${masterName}.`,
         ),
       ];

@@ -24,7 +24,11 @@ export function connectionsMenu(layer: Layer, model: Model, room: number): Menu 
       ? [[span(layer.said, 'strong')]]
       : chosen === undefined
         ? []
-        : [...whole(chosen.shown, inner), ...(chosen.note === null ? [] : hung([], chosen.note, inner, 'faint'))];
+        : [
+            ...hung([], `For ${chosen.clients.join(', ')}:`, inner, 'faint'),
+            ...whole(chosen.shown, inner),
+            ...(chosen.note === null ? [] : hung([], chosen.note, inner, 'faint')),
+          ];
   // The list keeps three lines; what does not fit of the rest is cut, since it is copied whole.
   const most = Math.max(1, room - 2 - Math.min(3, rows.length) - 1);
   const below = told.length <= most ? told : [...told.slice(0, most - 1), unfinished(told[most - 1] ?? [], inner)];

@@ -117,7 +117,7 @@ test('after each change of leader those who stay behind are named within 3 s, an
       ...(writers.includes(one) ? { writes: true } : {}),
     }));
     expect(new Set(report.stranded)).toEqual(new Set(expected));
-    expect(report.cures?.map(({ of }) => of)).toEqual(['stranded', 'late']);
+    expect(new Set(report.cures?.map(({ of }) => of))).toEqual(new Set(['stranded', 'late']));
     // It has not seen the change.
     expect(new Set((await well()).stranded)).toEqual(new Set(expected));
 

@@ -1,12 +1,12 @@
 import { memberAt } from '../../../base/members.ts';
 import { logText } from '../../kit/facts-lines.ts';
 import type { Clients } from '../../kit/sessions.ts';
+import { cures } from './cures.ts';
 import { explain, wholeQuery } from './explain.ts';
 import { openSessionsProbe } from './sessions.ts';
 
 /** Who still reads from a former leader after that may mean to. */
 const latelyMs = 3_600_000;
-const libpq = 'postgresql.org/docs/current/libpq-connect.html';
 
 export const clients: Clients = {
   sessions: openSessionsProbe,
@@ -31,26 +31,5 @@ export const clients: Clients = {
     return /initialized a new cluster|ready to accept connections/.test(await logText(log, {}));
   },
 
-  cures: [
-    {
-      of: 'stranded',
-      text: 'Name all members in its connection string, with target_session_attrs=read-write, or connect through a proxy that follows the leader.',
-      source: libpq,
-    },
-    {
-      of: 'late',
-      text: 'Have its pool test a connection before it hands it out, and renew old ones (SQLAlchemy: pool_pre_ping, pool_recycle).',
-      source: 'sqlalchemy.org/docs/13/core/pooling.html',
-    },
-    {
-      of: 'hangs',
-      text: 'Have TCP notice a dead member: connect_timeout, keepalives_idle and tcp_user_timeout of a few seconds.',
-      source: libpq,
-    },
-    {
-      of: 'hangs',
-      text: 'Give its driver a socket timeout: a pool cannot take back a connection that waits for an answer.',
-      source: 'github.com/brettwooldridge/HikariCP/wiki/Rapid-Recovery',
-    },
-  ],
+  cures,
 };

@@ -1,0 +1,39 @@
+import { type Place, quoted } from '../kit/connection-parts.ts';
+
+type Settings = {
+  readonly places: readonly Place[];
+  /** JavaScript source of the options that all hosts share. */
+  readonly options: readonly string[];
+  readonly timeoutMs: number;
+};
+
+/**
+ * JavaScript that follows the leader with node-postgres, which takes one host and has no `target_session_attrs`
+ * (pg-connection-string parses with the WHATWG URL class, and that rejects a list of hosts).
+ *
+ * It tests every connection that it hands out, because a demoted leader accepts connections and refuses writes. Without
+ * `error` listeners on the pool and on each client, a broken connection ends the process (node-postgres.com/apis/pool).
+ */
+export const nodePostgresSnippet = ({ places, options, timeoutMs }: Settings): string => `\
+// Import pg, then call connect() in place of pool.connect(), and release the client as usual.
+const hosts = [${places.map(({ host, port }) => `{ host: ${quoted(host)}, port: ${port} }`).join(', ')}];
+const options = { ${[...options, `connectionTimeoutMillis: ${timeoutMs}`].join(', ')} };
+let pools = hosts.map((host) => new pg.Pool({ ...host, ...options }));
+for (const pool of pools) pool.on("error", () => {}).on("connect", (client) => client.on("error", () => {}));
+async function connect() {
+  const errors = [];
+  for (const pool of pools) {
+    let client;
+    try {
+      client = await pool.connect();
+      const { rows } = await client.query({ text: "show transaction_read_only", query_timeout: ${timeoutMs} });
+      if (rows[0].transaction_read_only !== "off") throw new Error("the server is read-only");
+      pools = [pool, ...pools.filter((other) => other !== pool)];
+      return client;
+    } catch (error) {
+      client?.release(true);
+      errors.push(error);
+    }
+  }
+  throw new AggregateError(errors, "no PostgreSQL server accepts writes");
+}`;

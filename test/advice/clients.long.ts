@@ -1,0 +1,218 @@
+import { beforeAll, expect, test } from 'vitest';
+import { connectionStrings } from '../../source/actions/connections.ts';
+import { operated } from '../../source/actions/operated.ts';
+import type { System } from '../../source/base/topology.ts';
+import type { Access } from '../../source/engine/types.ts';
+import { report } from '../../source/stack/assess.ts';
+import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
+import type { Connection } from '../../source/systems/kit/console-types.ts';
+import { cures } from '../../source/systems/patroni/clients/cures.ts';
+import { containerWith } from '../engine/containers.ts';
+import { postgresPassword } from '../helpers/postgres-server.ts';
+import { freePort } from '../helpers/programs.ts';
+import { healthySnapshot } from '../helpers/snapshots.ts';
+import { type Env, installClients, node, portQuery, runners, sqlalchemy } from './runners.ts';
+import {
+  installServers,
+  oddPassword,
+  patiently,
+  postgresUser,
+  silentPort,
+  startEtcd,
+  startHaproxy,
+  startPostgresPair,
+  startRedis,
+} from './servers.ts';
+
+// Every string of the `o` dialog with every client that it is labelled for. No container engine is needed.
+
+beforeAll(() => Promise.all([installClients(), installServers()]).then(() => {}), 900_000);
+
+const systems = await operated();
+const healthy = report(healthySnapshot());
+const seen = {
+  ...healthy,
+  patroni: healthy.patroni && { ...healthy.patroni, leader: 'patroni3' },
+  redis: healthy.redis && { ...healthy.redis, master: 'redis2', masterName: 'shop' },
+};
+
+function member(system: System, number: number, port: number, more: Partial<Access> = {}): Access {
+  const name = `${system}${number}`;
+  const endpoint = { via: 'published', host: '127.0.0.1', port } as const;
+  return {
+    member: { name, system, container: name, aliases: [name] },
+    endpoint,
+    credentials: { username: null, password: null },
+    postgres: system === 'patroni' ? { endpoint, credentials: postgresUser, database: 'my shop' } : null,
+    tls: false,
+    ...more,
+  };
+}
+
+/** Each container's service is called 127.0.0.1, so that the strings for the stack's network can be run from here. */
+function stringsFor(access: readonly Access[], address: string | null = null): readonly Connection[] {
+  const containers = access.map(({ member: { name }, endpoint }) =>
+    containerWith({
+      container: { id: name, name, service: '127.0.0.1' },
+      ports: [{ port: endpoint?.port ?? 0, hostIp: '127.0.0.1', hostPort: endpoint?.port ?? 0 }],
+      networks: [{ name: 'network', address, aliases: [] }],
+    }),
+  );
+  return connectionStrings(systems, { access, containers }, seen);
+}
+
+const textOf = (all: readonly Connection[], title: string): string =>
+  all.find((one) => one.title.startsWith(title))?.secret ?? '';
+
+async function expectAllToReach(
+  all: readonly Connection[],
+  portOf: (title: string) => number,
+  env: Env = {},
+): Promise<void> {
+  expect(all).not.toEqual([]);
+  for (const { title, clients, secret } of all) {
+    expect(clients, `${title} names no client`).not.toEqual([]);
+    for (const client of clients) {
+      expect.soft(await runners[client](secret, env).catch(String), `${title}, with ${client}`).toBe(portOf(title));
+    }
+  }
+}
+
+/** The first host is a standby, the second is down, and the third is the primary. */
+async function postgresStack() {
+  const { primary, standby } = await startPostgresPair();
+  const members = [standby.port, await freePort(), primary.port].map((port, index) =>
+    member('patroni', index + 1, port),
+  );
+  return { primary, standby, members };
+}
+
+test('every system that prints connection strings has a test here', () => {
+  const printing = systems.flatMap(({ system, connections }) => (connections === undefined ? [] : [system]));
+  expect(printing.sort()).toEqual(['etcd', 'patroni', 'redis']);
+});
+
+test('PostgreSQL: writers reach the primary and readers the standby', { timeout: 300_000 }, async () => {
+  const { primary, standby, members } = await postgresStack();
+  const haproxy = await startHaproxy(standby.port, primary.port);
+  const all = stringsFor([
+    ...members,
+    member('haproxy', 1, haproxy.port, { told: parseHaproxy(haproxy.configuration, {}).routes }),
+  ]);
+  // HAProxy starts with all servers up.
+  const through = () => runners.psql(textOf(all, 'through haproxy1'));
+  await expect.poll(async () => [await through(), await through()], patiently).toEqual([primary.port, primary.port]);
+
+  await expectAllToReach(all, (title) => (title.endsWith('reads') ? standby.port : primary.port));
+  await expect(runners['node-postgres'](textOf(all, 'psql, libpq: writes'))).rejects.toThrow('Invalid URL');
+});
+
+test('the node-postgres snippet follows a switchover and a crash without a restart', async () => {
+  const { primary, standby, members } = await postgresStack();
+  const admin = (port: number) =>
+    `new pg.Pool({ host: "127.0.0.1", port: ${port}, user: "postgres", password: "${postgresPassword}" }).on("error", () => {})`;
+  const ports = await node(`
+import pg from "pg";
+${textOf(stringsFor(members), 'node-postgres')}
+async function reached() {
+  const client = await connect();
+  const { rows } = await client.query("${portQuery}");
+  client.release();
+  return rows[0].port;
+}
+async function until(port) {
+  while (await reached().catch(() => null) !== port) await new Promise((resolve) => setTimeout(resolve, 50));
+  return port;
+}
+const [first, second] = [${admin(primary.port)}, ${admin(standby.port)}];
+const setReadOnly = async (value) => {
+  await first.query("alter system set default_transaction_read_only = " + value);
+  await first.query("select pg_reload_conf()");
+};
+const ports = [await reached()];
+// The former leader keeps its connections and refuses writes.
+await second.query("select pg_promote()");
+await setReadOnly("on");
+ports.push(await until(${standby.port}));
+// The new leader crashes while one connection is idle and another is checked out.
+await setReadOnly("off");
+await connect();
+await reached();
+await second.query("copy (select 1) to program 'kill -QUIT $(head -1 postmaster.pid)'").catch(() => {});
+ports.push(await until(${primary.port}));
+console.log(JSON.stringify(ports));`);
+  expect(JSON.parse(ports)).toEqual([primary.port, standby.port, primary.port]);
+});
+
+test('every setting that advice after a drill names is accepted by its clients', { timeout: 300_000 }, async () => {
+  const { primary, members } = await postgresStack();
+  const all = stringsFor(members);
+  const base = (title: string): string => textOf(all, title).replace(/&?(target\w+|connect_timeout)=[\w-]+/g, '');
+  const [libpq, jdbc, one] = [base('psql, libpq: writes'), base('JDBC'), base('the leader now')];
+  const uses: Readonly<Record<string, (setting: string) => readonly Promise<number>[]>> = {
+    target_session_attrs: (setting) =>
+      [runners.psql, runners.psycopg, runners.pgx].map((runner) => runner(libpq + setting)),
+    connect_timeout: (setting) => [runners.psql, runners.psycopg].map((runner) => runner(one + setting)),
+    targetServerType: (setting) => [runners.JDBC(`${jdbc}&${setting}`)],
+    socketTimeout: (setting) => [runners.JDBC(`${textOf(all, 'JDBC')}&${setting}`)],
+    pool_pre_ping: (setting) => [sqlalchemy(textOf(all, 'SQLAlchemy'), setting)],
+    connectionTimeoutMillis: (setting) => [
+      runners['node-postgres'](
+        `const connect = () => new pg.Pool({ connectionString: "${one}", ${setting} }).connect();`,
+      ),
+    ],
+    client: (statement) => [
+      runners['node-postgres'](`
+        const pool = new pg.Pool({ connectionString: "${one}" });
+        const client = await pool.connect();
+        ${statement};
+        const connect = () => (pool.totalCount === 0 ? pool.connect() : null);`),
+    ],
+  };
+  for (const setting of new Set(cures.flatMap(({ text }) => text.match(/(?<=`)\w[^`]*(?=`)/g) ?? []))) {
+    const use = uses[/^\w+/.exec(setting)?.[0] ?? ''];
+    expect(use, `${setting} has no runner`).toBeDefined();
+    expect(new Set(await Promise.all(use?.(setting) ?? [])), setting).toEqual(new Set([primary.port]));
+  }
+});
+
+test.each([
+  ['passwords, a paused first Sentinel and mapped addresses', false],
+  ['ACL users and TLS', true],
+])('Redis with %s: every client reaches the master', { timeout: 300_000 }, async (_, hasTls) => {
+  // ACL passwords cannot contain spaces.
+  const password = hasTls ? oddPassword.trim() : oddPassword;
+  const logins = {
+    node: { username: hasTls ? 'shop@app' : null, password },
+    sentinel: { username: hasTls ? 'watcher' : null, password: `${password}2` },
+  };
+  const masterHost = hasTls ? '127.0.0.1' : '127.0.0.2';
+  const { master, replica, sentinel, ca } = await startRedis({ ...logins, hasTls, masterHost });
+  const sentinels = [hasTls ? await freePort() : await silentPort(), sentinel];
+  const all = stringsFor(
+    [
+      ...[replica, master].map((port, index) =>
+        member('redis', index + 1, port, { credentials: logins.node, tls: hasTls }),
+      ),
+      ...sentinels.map((port, index) =>
+        member('sentinel', index + 1, port, { credentials: logins.sentinel, tls: hasTls }),
+      ),
+    ],
+    masterHost,
+  );
+  // The list of Sentinels is one value of the properties; the last line for a key counts.
+  const asProperties = (one: Connection): Connection =>
+    one.title === 'in its network: Sentinels'
+      ? { ...one, secret: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.secret}` }
+      : one;
+  await expectAllToReach(all.map(asProperties), () => master, { SSL_CERT_FILE: ca, NODE_EXTRA_CA_CERTS: ca });
+});
+
+test('etcd: etcdctl logs in and writes, although the first member is down', async () => {
+  const ports = [await freePort(), await startEtcd(oddPassword)];
+  const credentials = { username: 'root', password: oddPassword };
+  await expectAllToReach(
+    stringsFor(ports.map((port, index) => member('etcd', index + 1, port, { credentials }))),
+    () => ports[1] ?? 0,
+  );
+});

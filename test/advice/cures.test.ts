@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { withCures } from '../../source/drills/app/cures.ts';
+import { patroniLeaderKill } from '../helpers/drill-reports.ts';
+
+async function adviceFor(...clients: readonly string[]): Promise<string> {
+  const stranded = clients.map((client) => ({ client, system: 'patroni', connections: 1, member: 'a', leader: 'b' }));
+  const { cures = [] } = await withCures({ ...patroniLeaderKill, stranded });
+  for (const cure of cures) expect(Object.keys(cure)).toEqual(['of', 'text', 'source']);
+  return cures.map(({ text }) => text).join('\n');
+}
+
+test.each([
+  ['node (pid 812)', /node-postgres takes only one host.*up proxy/, /target_session_attrs|SQLAlchemy|JDBC/],
+  ['python3.11 (pid 812)', /target_session_attrs.*pool_pre_ping/s, /node-postgres|JDBC/],
+  ['java (pid 812)', /targetServerType/, /target_session_attrs|node-postgres|SQLAlchemy/],
+  ['psql (pid 812)', /target_session_attrs/, /node-postgres|JDBC|SQLAlchemy/],
+])('%s gets only the advice that works for it', async (client, wanted, unwanted) => {
+  const advice = await adviceFor(client);
+  expect(advice).toMatch(wanted);
+  expect(advice).not.toMatch(unwanted);
+});
+
+test('for a client whose driver is unknown, each setting names the drivers that have it', async () => {
+  expect(await adviceFor('node')).toMatch(
+    /target_session_attrs.*\(libpq.*targetServerType.*\(JDBC.*node-postgres takes only/,
+  );
+});
+
+test('different clients each get their advice', async () => {
+  expect(await adviceFor('node (pid 1)', 'java (pid 2)')).toMatch(/node-postgres takes only.*targetServerType/s);
+});
