@@ -1,43 +1,76 @@
 import { StackError } from '../../base/errors.ts';
+import { plain, plural } from '../../base/format.ts';
+import { untilDisplayed, withRollback } from '../kit/actions/rollback.ts';
+import { settleFirst } from '../kit/actions/settle-first.ts';
 import { wayTo } from '../kit/actions/targets.ts';
-import { withinDeadline } from '../kit/deadline.ts';
-import { socketFailure } from '../kit/failures.ts';
-import { previewOf } from '../kit/preview.ts';
-import type { Action, ActionMeans, Seen, Target } from '../kit/types.ts';
-import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
-import { consoleDatabase } from './claim.ts';
+import { previewOf, refusal } from '../kit/preview.ts';
+import type { Action, Given, Running, Seen, Target } from '../kit/types.ts';
+import type { PgbouncerClaim } from './claim.ts';
+import { readState, withConsole } from './console.ts';
+import {
+  commandFor,
+  isPaused,
+  pauseObstacle,
+  resume,
+  resumeStep,
+  scopesToPause,
+  scopesToResume,
+  undoPause,
+} from './pause.ts';
 import type { PgbouncerRow } from './rules.ts';
 
-/** PAUSE waits until what clients are at has ended. */
-const pauseDeadlineMs = 30_000;
-const toldDeadlineMs = 15_000;
-
-/** One word to its console. @throws StackError */
-async function tell(means: ActionMeans, name: string, command: string, deadlineMs: number): Promise<void> {
-  const way = await wayTo(means, 'pgbouncer', name);
-  if (way.endpoint === null) throw new StackError('unreachable', `${name} cannot be reached from here`);
-  const client = openPostgresClient(way.endpoint, {
-    credentials: way.credentials,
-    database: consoleDatabase,
-    pooled: true,
-  });
-  try {
-    await withinDeadline(
-      client.ready().then(() => client.query(command)),
-      deadlineMs,
-      name,
-    );
-  } catch (error) {
-    throw error instanceof StackError ? error : (explainPostgres(error, name) ?? socketFailure(name, error));
-  } finally {
-    client.close();
-  }
-}
+/** PAUSE answers only when the open transactions have ended. */
+const pauseTimeoutMs = 30_000;
 
 const rowOf = ({ member }: Pick<Target, 'member'>, { report }: Seen): PgbouncerRow | undefined =>
   report.pgbouncer?.members.find(({ name }) => name === member);
 
 const nameOf = (targets: readonly Target[]): string => targets[0]?.member ?? '';
+
+const claimOf = ({ targets, seen }: Given): PgbouncerClaim | null =>
+  seen.snapshot.pgbouncer?.find(({ name }) => name === nameOf(targets))?.reading.value ?? null;
+
+async function pause(running: Running): Promise<string> {
+  const { means, targets, signal } = running;
+  const name = nameOf(targets);
+  await settleFirst(means);
+  const access = await wayTo(means, 'pgbouncer', name);
+  const before = await readState(access);
+  const obstacle = pauseObstacle(before);
+  if (obstacle !== null) throw new StackError('precondition', `cannot pause ${name}: ${obstacle}`);
+  const scopes = scopesToPause(before);
+  const steps = scopes.map((scope) => resumeStep(access, scope));
+  await withRollback(means, { what: `pause of ${name}`, steps, undo: (step) => undoPause(access, step) }, async () => {
+    await withConsole(
+      access,
+      async (admin) => {
+        for (const scope of scopes) await admin.run(commandFor('PAUSE', scope));
+      },
+      { timeoutMs: pauseTimeoutMs, signal },
+    ).catch((cause: unknown) => {
+      if (signal.aborted) throw new StackError('closed', 'cancelled', { cause });
+      if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
+      throw new StackError('timeout', `${cause.message}: PAUSE waits for open transactions to end`, { cause });
+    });
+    const after = await readState(access);
+    if (!scopes.every((scope) => isPaused(after, scope))) {
+      throw new StackError('rejected', `${name} accepted PAUSE but does not report a pause`);
+    }
+  });
+  await untilDisplayed(running, (now) => rowOf({ member: name }, now)?.paused === true);
+  return `${name} is paused: its clients wait`;
+}
+
+/** Needs neither the journal nor its lock, so that nothing stands in the way of ending a pause. */
+async function resumeAll(running: Running): Promise<string> {
+  const name = nameOf(running.targets);
+  const access = await wayTo(running.means, 'pgbouncer', name);
+  let wasPaused = false;
+  for (const scope of scopesToResume(await readState(access))) wasPaused = (await resume(access, scope)) || wasPaused;
+  await untilDisplayed(running, (now) => rowOf({ member: name }, now)?.paused === false);
+  return wasPaused ? `${name} goes on` : `${name} was not paused`;
+}
+
 const base = { scope: 'member', system: 'pgbouncer', many: false, ask: null } as const;
 
 export const pgbouncerActions: readonly Action[] = [
@@ -48,28 +81,27 @@ export const pgbouncerActions: readonly Action[] = [
     does: 'Lets what is under way end, then closes all connections to the database and keeps clients waiting.',
     danger: 'disrupts',
     unavailable: (target, seen) => (rowOf(target, seen)?.paused ? 'it is paused' : null),
-    preview: async ({ targets, seen }) =>
-      previewOf({
+    async preview(given) {
+      const claim = claimOf(given);
+      if (claim === null) return refusal('its console does not answer');
+      const obstacle = pauseObstacle(claim);
+      if (obstacle !== null) return refusal(obstacle);
+      const clients = claim.pools.reduce((sum, pool) => sum + pool.clients, 0);
+      return previewOf({
         effects: [
-          `${rowOf({ member: nameOf(targets) }, seen)?.clients ?? 0} clients stay connected and wait until it is resumed; those that wait too long get an error (query_wait_timeout).`,
+          `Clients (${clients} now) stay connected and wait until it is resumed; those that wait too long get an error (query_wait_timeout).`,
+          `The pause is rolled back if open transactions do not end within ${pauseTimeoutMs / 1_000} s.`,
+          ...(claim.isGlobalPauseUnknown
+            ? [
+                `This version does not report a global pause, so its ${plural(claim.databases.length, 'listed database')} will be paused by name. A database that is first used later, through "*", is not paused.`,
+              ]
+            : []),
         ],
-        literal: ['PAUSE'],
+        literal: scopesToPause(claim).map((scope) => plain(commandFor('PAUSE', scope))),
         choices: [{ id: 'go', label: 'pause' }],
-      }),
-    async run({ means, targets, signal }) {
-      const name = nameOf(targets);
-      try {
-        await tell(means, name, 'pause', pauseDeadlineMs);
-      } catch (error) {
-        // It would go on to wait, and hold back whoever comes.
-        await tell(means, name, 'resume', toldDeadlineMs);
-        throw error;
-      }
-      await means.until((now) => rowOf({ member: name }, now)?.paused === true, {
-        ...{ deadlineMs: toldDeadlineMs, what: `${name} is paused`, signal },
       });
-      return `${name} is paused: its clients wait`;
     },
+    run: pause,
   },
   {
     ...base,
@@ -77,21 +109,19 @@ export const pgbouncerActions: readonly Action[] = [
     label: 'Resume',
     does: 'Ends a pause.',
     danger: 'safe',
-    unavailable: (target, seen) => (rowOf(target, seen)?.paused ? null : 'it is not paused'),
-    preview: async () =>
-      previewOf({
-        effects: ['Clients that wait go on.'],
-        literal: ['RESUME'],
-        choices: [{ id: 'go', label: 'resume' }],
-      }),
-    async run({ means, targets, signal }) {
-      const name = nameOf(targets);
-      await tell(means, name, 'resume', toldDeadlineMs);
-      await means.until((now) => rowOf({ member: name }, now)?.paused === false, {
-        ...{ deadlineMs: toldDeadlineMs, what: `${name} goes on`, signal },
-      });
-      return `${name} goes on`;
+    unavailable(target, seen) {
+      const row = rowOf(target, seen);
+      return row?.paused === false && !row.isGlobalPauseUnknown ? 'it is not paused' : null;
     },
+    async preview(given) {
+      const claim = claimOf(given);
+      return previewOf({
+        effects: ['Clients that wait go on.'],
+        literal: (claim === null ? [null] : scopesToResume(claim)).map((scope) => plain(commandFor('RESUME', scope))),
+        choices: [{ id: 'go', label: 'resume' }],
+      });
+    },
+    run: resumeAll,
   },
   {
     ...base,
@@ -107,7 +137,7 @@ export const pgbouncerActions: readonly Action[] = [
         choices: [{ id: 'go', label: 'reconnect' }],
       }),
     async run({ means, targets }) {
-      await tell(means, nameOf(targets), 'reconnect', toldDeadlineMs);
+      await withConsole(await wayTo(means, 'pgbouncer', nameOf(targets)), (admin) => admin.run('RECONNECT'));
       return `${nameOf(targets)} makes its connections anew`;
     },
   },

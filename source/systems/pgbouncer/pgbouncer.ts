@@ -26,5 +26,6 @@ export const pgbouncer: System<Pgbouncer> = {
     predict: predictPgbouncer,
   },
   operations: async () => (await import('./operations.ts')).operations,
+  undo: { resume: async () => (await import('./pause.ts')).runUndo },
   doctor: async () => (await import('./doctor.ts')).examination,
 };

@@ -10,6 +10,8 @@ import type { PgbouncerClaim } from './claim.ts';
 
 export type PgbouncerRow = RowReading & {
   readonly paused: boolean | null;
+  /** PgBouncer before 1.19 reports only the pause of a single database. */
+  readonly isGlobalPauseUnknown?: true;
   readonly clients: number | null;
   readonly waiting: number | null;
   readonly waitedMs: number | null;
@@ -57,6 +59,9 @@ function poolReasons(node: Node): readonly Reason[] {
     ({ database, waiting, waitedMs }) =>
       waiting > 0 && waitedMs >= longWaitMs && !paused.some(({ name }) => name === database),
   );
+  // A global pause closes every server connection, but so does a database that refuses them.
+  const mayBePaused = claim.isGlobalPauseUnknown && claim.pools.every(({ servers }) => servers === 0);
+  const hint = mayBePaused ? '; it may be paused, which this version does not report: try Resume' : '';
   return [
     ...(paused.length > 0
       ? [say('down', `holds back the clients of ${names(paused)}, which is paused, until it is resumed`)]
@@ -65,7 +70,7 @@ function poolReasons(node: Node): readonly Reason[] {
     ...late.map(({ database, user, waiting, waitedMs }) =>
       say(
         'degraded',
-        `has ${plural(waiting, 'client')} waiting for a connection to ${plain(database)} as ${plain(user)}, the first for ${duration(waitedMs)}`,
+        `has ${plural(waiting, 'client')} waiting for a connection to ${plain(database)} as ${plain(user)}, the first for ${duration(waitedMs)}${hint}`,
       ),
     ),
   ];
@@ -106,6 +111,7 @@ function rowOf(node: Node, snapshot: Snapshot): PgbouncerRow {
   return {
     ...rowReading(node, snapshot.at),
     paused: claim && (claim.paused || claim.databases.some(({ paused }) => paused)),
+    ...(claim?.isGlobalPauseUnknown ? { isGlobalPauseUnknown: true } : {}),
     clients: sum('clients'),
     waiting: sum('waiting'),
     waitedMs: claim && Math.max(0, ...claim.pools.map(({ waitedMs }) => waitedMs)),

@@ -4,7 +4,11 @@ import { nameCell, note, now, rtt, type StatusPart } from '../kit/status.ts';
 import type { PgbouncerReport } from './rules.ts';
 
 export const status: StatusPart<PgbouncerReport> = {
-  facts: ({ members }) => [members.some(({ paused }) => paused) ? 'paused' : 'not paused'],
+  facts({ members }) {
+    if (members.some(({ paused }) => paused)) return ['paused'];
+    if (members.some(({ paused }) => paused === null)) return [];
+    return [members.some((row) => row.isGlobalPauseUnknown) ? 'global pause unknown (before 1.19)' : 'not paused'];
+  },
   columns: ['MEMBER', 'CONNECTED TO', right('CLIENTS'), right('WAIT'), right('SERVERS'), right('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),

@@ -1,0 +1,63 @@
+import { StackError, toProblem } from '../../../base/errors.ts';
+import type { Access } from '../../../engine/types.ts';
+import type { RunUndo } from '../../system.ts';
+import type { ActionMeans, Running, Seen, SystemUndo } from '../types.ts';
+import { wayTo } from './targets.ts';
+
+type Change = {
+  readonly what: string;
+  readonly steps: readonly SystemUndo[];
+  /** Undoes one step and reads the state back. */
+  readonly undo: (step: SystemUndo) => Promise<unknown>;
+};
+
+/**
+ * Makes a change that stays only if `apply` confirms it. Otherwise it is rolled back, since a request that timed out may still
+ * have taken effect; the journal entry remains until that is verified. @throws StackError
+ */
+export async function withRollback<T>(
+  means: Pick<ActionMeans, 'keep'>,
+  { what, steps, undo }: Change,
+  apply: () => Promise<T>,
+): Promise<T> {
+  const release = await means.keep(what, steps);
+  let result: T;
+  try {
+    result = await apply();
+  } catch (cause) {
+    const { kind, message } = toProblem(cause);
+    try {
+      for (const step of steps.toReversed()) await undo(step);
+    } catch (error) {
+      await release({ left: true });
+      const left = `the ${what} may be in effect, because the rollback failed (${toProblem(error).message})`;
+      throw new StackError(kind, `${message}; ${left}: run paws-top heal`, { cause });
+    }
+    await release();
+    throw new StackError(kind, `${message}; the ${what} is not in effect`, { cause });
+  }
+  await release();
+  return result;
+}
+
+/**
+ * Adapts the undo of a change that lives in a member's memory. The step's data names the `member` and its `container`; if that was
+ * removed, the change is gone with it.
+ */
+export const undoInMemory =
+  (undo: (access: Access, step: SystemUndo) => Promise<string | null>): RunUndo =>
+  async (step, { engine, access }) => {
+    const { member, container } = step.data;
+    const isListed = access.some((one) => one.member.container === container);
+    if (container && !isListed && !(await engine.list()).some((one) => one.container.name === container)) return null;
+    return undo(await wayTo({ access: async () => access }, step.system, String(member)), step);
+  };
+
+const displayTimeoutMs = 3_000;
+
+/** Gives the next poll time to show a change that was already confirmed, so that the menu offers its opposite. */
+export async function untilDisplayed({ means, signal }: Running, isDisplayed: (seen: Seen) => boolean): Promise<void> {
+  await means.until(isDisplayed, { deadlineMs: displayTimeoutMs, what: 'the next poll', signal }).catch((error) => {
+    if (!(error instanceof StackError) && !signal.aborted) throw error;
+  });
+}

@@ -1,0 +1,66 @@
+/** Runs the actions of a proxy against a real process, with a journal in memory. */
+import type { Access, Engine } from '../../source/engine/types.ts';
+import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { ActionMeans, Seen, SystemUndo } from '../../source/systems/kit/types.ts';
+import type { System } from '../../source/systems/system.ts';
+import { systems } from '../../source/systems/systems.ts';
+import { fakeMeans, seeing } from '../actions/fake-means.ts';
+import { healthySnapshot, now } from './snapshots.ts';
+
+type Options = { readonly input?: string; readonly signal?: AbortSignal; readonly onJournaled?: () => void };
+
+export function operate(access: Access) {
+  const { name, system: kind, container, aliases } = access.member;
+  const system: System = systems[kind];
+  const target = { name, system: kind, member: name, container };
+  const journal = new Set<readonly SystemUndo[]>();
+
+  /** What a new process would see. */
+  async function look(): Promise<Seen> {
+    const open = await (kind === 'haproxy' ? systems.haproxy.probes.haproxy : systems.pgbouncer.probes.pgbouncer)();
+    const probe = open(access, 5_000);
+    const value = await probe.ask().finally(() => probe.close());
+    const reading = { status: 'ok', value, at: now, tookMs: 1, problem: null };
+    return seeing({
+      ...healthySnapshot(),
+      [kind]: [{ name, container, aliases, via: 'published', reading }],
+    } as Snapshot);
+  }
+
+  return {
+    look,
+    journal,
+    /** As the screen does it. Rejects if the action is unavailable, is refused, or fails. */
+    async act(id: string, { input = '', signal = new AbortController().signal, onJournaled }: Options = {}) {
+      const action = (await system.operations()).actions?.below?.find((one) => one.id === id);
+      if (action === undefined) throw new Error(`no action ${id}`);
+      const seen = await look();
+      const fake = fakeMeans(seen.snapshot, { access: [access] });
+      const means: ActionMeans = {
+        ...fake.means,
+        until: look,
+        async keep(_what, undo) {
+          const steps = undo as readonly SystemUndo[];
+          journal.add(steps);
+          onJournaled?.();
+          return async (how) => void (how?.left || journal.delete(steps));
+        },
+      };
+      const running = fake.running([target], { input, signal, means });
+      const refused = action.unavailable(target, seen) ?? (await action.preview(running)).refused;
+      if (refused !== null) throw new Error(`refused: ${refused}`);
+      return action.run(running);
+    },
+    /** Runs the steps that are left as `heal` does. */
+    async heal(): Promise<void> {
+      for (const steps of journal) {
+        for (const step of steps) {
+          const undo = await system.undo?.[step.action]?.();
+          if (undo === undefined) throw new Error(`no undo step ${step.action}`);
+          await undo(JSON.parse(JSON.stringify(step)), { engine: {} as Engine, access: [access] });
+        }
+        journal.delete(steps);
+      }
+    },
+  };
+}
