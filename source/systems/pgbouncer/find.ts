@@ -1,7 +1,7 @@
-import { absolute, firstOf, textAt } from '../find/config.ts';
+import { absolute, textAt } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import { wholeNumber } from '../find/ports.ts';
-import { parseIni, parseUsers } from './configuration.ts';
+import { loginsOf } from './logins.ts';
 
 export const pgbouncerFinding: Finding = {
   runs: ({ program }) => program === 'pgbouncer',
@@ -10,11 +10,7 @@ export const pgbouncerFinding: Finding = {
 
   async file({ args }, read) {
     const named = args.filter((word) => word.endsWith('.ini')).flatMap(absolute);
-    const text = await firstOf(named.length > 0 ? named : usual, read);
-    if (text === null) return null;
-    const settings = parseIni(text);
-    const users = await firstOf(absolute(settings.auth_file), read);
-    return { ...settings, users: users === null ? {} : parseUsers(users) };
+    return (await import('./configuration.ts')).loadConfiguration(named.length > 0 ? named : usual, read);
   },
   names: () => [],
   port: 6432,
@@ -26,16 +22,15 @@ export const pgbouncerFinding: Finding = {
     };
   },
   door({ env, file }) {
-    const users = (file?.users ?? {}) as Readonly<Record<string, string>>;
+    const logins = loginsOf({ env, file });
     const listed = [file?.admin_users ?? env.ADMIN_USERS, file?.stats_users ?? env.STATS_USERS];
     const named = listed.flatMap((names) => String(names ?? '').split(',')).map((name) => name.trim());
-    // Who may do more comes first; a password that is stored as a hash opens nothing.
-    const username = named.find((name) => /^(?!md5|SCRAM)/.test(users[name] ?? 'SCRAM')) ?? null;
-    const password = username === null ? null : (users[username] ?? null);
+    // Administrators come first, since they may do more.
+    const [login] = named.flatMap((name) => logins.filter(({ username }) => username === name));
     return {
       port: wholeNumber(String(file?.listen_port ?? env.LISTEN_PORT ?? env.PGBOUNCER_PORT ?? '')),
       tls: false,
-      credentials: password === null ? { ...nobody, username: named.find(Boolean) ?? null } : { username, password },
+      credentials: login ?? { ...nobody, username: named.find(Boolean) ?? null },
     };
   },
 };

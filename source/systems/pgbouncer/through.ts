@@ -1,12 +1,103 @@
-import type { Access } from '../../engine/types.ts';
+import { StackError, toProblem } from '../../base/errors.ts';
+import { plain } from '../../base/format.ts';
+import type { Access, Credentials } from '../../engine/types.ts';
+import { memberConfig, unlessTold } from '../find/config.ts';
+import { withinDeadline } from '../kit/deadline.ts';
+import { socketFailure } from '../kit/failures.ts';
+import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import type { Asked } from '../system.ts';
+import { consoleDatabase } from './claim.ts';
+import type { PgbouncerFile } from './configuration.ts';
+import { readState } from './console.ts';
+import { pgbouncerFinding } from './find.ts';
+import { loginsOf } from './logins.ts';
 
-/** Its own port, with the credentials that the database behind it knows. */
-export const waysThrough = async (proxies: readonly Asked[], direct: readonly Access[]): Promise<readonly Access[]> => {
-  const postgres = direct.find((way) => way.postgres !== null)?.postgres;
-  if (postgres == null) return [];
-  return proxies.map(({ access }) => ({
-    ...access,
-    postgres: { ...postgres, endpoint: access.endpoint, pooled: true },
-  }));
-};
+type Postgres = NonNullable<Access['postgres']>;
+
+const attemptTimeoutMs = 3_000;
+/** The search delays the drill, and each refused login is a line in the pooler's log. */
+const searchTimeoutMs = 15_000;
+const maxLogins = 4;
+
+/** The start time, in microseconds, tells this server from every other, even from a clone. Any user may read it. */
+const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::text as id where not pg_is_in_recovery()';
+
+/**
+ * For each pooler, a database and a login with which it leads to the primary of this cluster.
+ * @throws StackError with the reasons if no pooler has one
+ */
+export async function waysThrough(proxies: readonly Asked[], direct: readonly Access[]): Promise<readonly Access[]> {
+  const servers = direct.flatMap(({ postgres }) => postgres ?? []);
+  const [first] = servers;
+  if (first === undefined || proxies.length === 0) return [];
+  const ids = await Promise.all(servers.map((server) => primaryId(server, 'PostgreSQL').catch(unlessTold(null))));
+  const primaries = ids.filter((id) => id !== null);
+  const results = await Promise.all(proxies.map((proxy) => findRoute(proxy, first, primaries)));
+  const found = results.filter((result) => typeof result !== 'string');
+  if (found.length === 0) throw new StackError('precondition', results.join('; '));
+  return found;
+}
+
+/** The first combination that works, or why none does. */
+async function findRoute(proxy: Asked, direct: Postgres, primaries: readonly string[]): Promise<Access | string> {
+  const { access } = proxy;
+  const { databases, logins } = await candidatesOf(proxy, direct);
+  const reasons = new Map<string, string>();
+  const endsAt = performance.now() + searchTimeoutMs;
+  for (const database of databases) {
+    for (const credentials of logins) {
+      if (performance.now() > endsAt) break;
+      const postgres: Postgres = { ...direct, endpoint: access.endpoint, pooled: true, database, credentials };
+      try {
+        const id = await primaryId(postgres, access.member.name);
+        if (id !== null && primaries.includes(id)) return { ...access, postgres };
+        reasons.set(database, id === null ? 'leads to a standby' : 'leads to another server');
+        break;
+      } catch (error) {
+        const { kind, message } = toProblem(error);
+        if (!reasons.has(database)) reasons.set(database, message);
+        // Only a refusal can depend on the user.
+        if (kind !== 'unauthorized' && kind !== 'rejected') break;
+      }
+    }
+  }
+  const tried = [...reasons].map(([database, reason]) => `${plain(database)}: ${reason}`).join('; ');
+  return `no database of ${access.member.name} leads to the primary with a known login (${tried})`;
+}
+
+/** The most likely first. It serves only what [databases] lists, unless that has a `*` (pgbouncer.org/config.html). */
+async function candidatesOf({ engine, details, access }: Asked, direct: Postgres) {
+  const [config, claim] = await Promise.all([
+    memberConfig(engine, details, pgbouncerFinding).catch(unlessTold(null)),
+    readState(access).catch(unlessTold(null)),
+  ]);
+  const file = (config?.file ?? {}) as Partial<PgbouncerFile>;
+  const listed = [...(claim?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
+  const isServed = listed.includes('*') || listed.includes(direct.database);
+  const databases = isServed ? [direct.database, ...listed] : [...listed, direct.database];
+  const known = [access.credentials, ...(config === null ? [] : loginsOf(config))].filter(
+    ({ password }) => password !== null,
+  );
+  const logins = new Map<string, Credentials>(
+    [direct.credentials, ...known].map((login) => [JSON.stringify([login.username, login.password]), login]),
+  );
+  return {
+    databases: [...new Set(databases)].filter((name) => name !== '*' && name !== consoleDatabase),
+    logins: [...logins.values()].slice(0, maxLogins),
+  };
+}
+
+/** Identifies the server that a connection leads to; null if it is a standby. @throws StackError */
+async function primaryId(postgres: Postgres, subject: string): Promise<string | null> {
+  if (postgres.endpoint === null)
+    throw new StackError('unreachable', `${subject} has no published port and no address`);
+  const client = openPostgresClient(postgres.endpoint, postgres);
+  try {
+    const [row] = await withinDeadline(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
+    return row?.id ?? null;
+  } catch (error) {
+    throw error instanceof StackError ? error : (explainPostgres(error, subject) ?? socketFailure(subject, error));
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,32 @@
+import { createHash } from 'node:crypto';
+import type { Credentials } from '../../engine/types.ts';
+import type { MemberConfig } from '../find/config.ts';
+import type { PgbouncerFile } from './configuration.ts';
+
+/** The users whose clear password is known. Where auth_file holds only a hash, it is often in the environment. */
+export function loginsOf({ file, env }: Pick<MemberConfig, 'file' | 'env'>): readonly Credentials[] {
+  const { users = {} } = (file ?? {}) as Partial<PgbouncerFile>;
+  const named = environmentLogins(env);
+  const candidates = [...named.map(({ password }) => password), ...Object.values(env)];
+  const listed = Object.entries(users).flatMap(([username, secret]) => {
+    if (!/^(md5[0-9a-f]{32}$|SCRAM-SHA-256\$)/.test(secret)) return [{ username, password: secret }];
+    const password = candidates.find(
+      (one) => secret === `md5${createHash('md5').update(`${one}${username}`).digest('hex')}`,
+    );
+    return password === undefined ? [] : [{ username, password }];
+  });
+  return [...listed, ...named.filter(({ username }) => !listed.some((one) => one.username === username))];
+}
+
+/** The variables of the images edoburu/pgbouncer (entrypoint.sh, which does not decode URLs) and bitnami/pgbouncer. */
+function environmentLogins(
+  env: MemberConfig['env'],
+): readonly { readonly username: string; readonly password: string }[] {
+  const urls = [env.DATABASE_URL ?? '', ...(env.DATABASE_URLS ?? '').split(',')];
+  const pairs = [
+    ...urls.map((url) => /^\s*\w+:\/\/([^:]+):(.+)@/.exec(url)?.slice(1) ?? []),
+    [env.DB_USER, env.DB_PASSWORD],
+    [env.POSTGRESQL_USERNAME ?? 'postgres', env.POSTGRESQL_PASSWORD],
+  ];
+  return pairs.flatMap(([username, password]) => (username && password ? [{ username, password }] : []));
+}
