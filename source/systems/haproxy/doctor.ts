@@ -11,7 +11,7 @@ const checks: readonly Check[] = [
     area: 'haproxy',
     what: 'a new leader is noticed sooner than it is elected',
     why: 'Clients behind HAProxy wait for its checks on top of the failover itself.',
-    mend: 'Ask more often: default-server inter 1s fall 2 rise 1.',
+    mend: 'Ask more often: default-server inter 1s fall 2 rise 1, without a longer downinter or fastinter.',
     source: `${manual}#5.2-inter; Patroni's ttl`,
     find(facts) {
       const settings = claimsOf(facts, 'patroni').flatMap(({ claim }) => claim.settings ?? [])[0];
@@ -23,7 +23,7 @@ const checks: readonly Check[] = [
             level: 'warning' as const,
             subject: member,
             text: `${plain(route.name)} takes ${duration(route.inAfterMs)} to send writes to a new leader; Patroni elects one within ${duration(settings.ttlMs)}`,
-            how: 'inter times rise in its configuration',
+            how: 'inter, downinter, fastinter and rise in its configuration',
           })),
       );
     },

@@ -1,4 +1,3 @@
-import { absolute, firstOf } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
@@ -7,8 +6,7 @@ export const haproxyFinding: Finding = {
   words: ['haproxy'],
 
   async file({ args, env }, read) {
-    const named = args.flatMap((word, at) => (word === '-f' || word === '--' ? absolute(args[at + 1]) : []));
-    const text = await firstOf(named.length > 0 ? named : usual, read);
+    const text = await (await import('./files.ts')).readConfiguration(args, read);
     return text === null ? null : (await import('./configuration.ts')).parseHaproxy(text, env);
   },
   names: () => [],
@@ -22,5 +20,3 @@ export const haproxyFinding: Finding = {
     return { port, tls, path: uri, credentials: password === null ? nobody : { username, password }, told: routes };
   },
 };
-
-const usual = ['/usr/local/etc/haproxy/haproxy.cfg', '/etc/haproxy/haproxy.cfg', '/bitnami/haproxy/conf/haproxy.cfg'];

@@ -13,8 +13,9 @@ export async function waysThrough(proxies: readonly Asked[], direct: readonly Ac
       const routes = Object.values((access.told ?? {}) as HaproxyConfiguration['routes']);
       // It may stand before Redis, too.
       const route = routes.find(
-        ({ wants, servers }) =>
+        ({ wants, port, servers }) =>
           wants === 'writes' &&
+          port !== null &&
           Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
       );
       if (route?.port == null || postgres === null) return [];

@@ -63,3 +63,55 @@ backend db from slow
 `.replaceAll('\n', '\r\n');
   expect(parse(text).routes.db).toMatchObject({ port: 5000, inAfterMs: 20_000, servers: { 'pg 1': '10.0.0.9:5432' } });
 });
+
+test.each([
+  ['tcp-check expect string role:master\ntcp-check send QUIT\\r\\n\ntcp-check expect string +OK', 'writes'],
+  ['tcp-check expect string role:master comment "not role:slave"', 'writes'],
+  ['tcp-check expect comment role:master min-recv 5 string role:slave\ntcp-check expect string +OK', 'reads'],
+  ['tcp-check expect ! string role:master', 'reads'],
+  ['tcp-check expect binary 726f6c653a6d6173746572', 'writes'],
+  ['tcp-check expect rstring role:master|role:slave', null],
+  ['tcp-check expect string +PONG comment role:master', null],
+])('the role in a Redis check: %s', (lines, wants) => {
+  expect(route(`option tcp-check\n${lines}`, 'defaults\noption httpchk')?.wants).toBe(wants);
+});
+
+test('a check that expects a refusal does not pass the primary', () => {
+  expect(route('option httpchk GET /primary\nhttp-check expect status 503')?.wants).toBe('reads');
+  expect(route('option httpchk GET /primary\nhttp-check expect status 200')?.wants).toBe('writes');
+});
+
+test.each([
+  ['default-server inter 1s downinter 60s rise 1', 60_000],
+  ['default-server inter 10s fastinter 1s rise 4', 13_000],
+  ['default-server inter 10s downinter 2s fastinter 500 rise 3', 3_000],
+  ['server first 10.0.0.2:5432 check inter 1s\ndefault-server inter 5s', 10_000],
+])('a server that is down comes up by downinter and fastinter: %s', (lines, inAfterMs) => {
+  expect(route(lines)?.inAfterMs).toBe(inAfterMs);
+});
+
+test('statistics in defaults are served only by proxies in HTTP mode', () => {
+  const text = 'defaults\nstats uri /s\nlisten db\nbind :5000\nlisten web\nmode http\nbind /run/web.sock\nbind :8080';
+  expect(parse(text).stats).toMatchObject({ port: 8080, uri: '/s' });
+});
+
+test('the port of a backend that use_backend chooses', () => {
+  const text = `
+frontend fallback
+  bind :4000
+  use_backend writes if { nbsrv(reads) eq 0 }
+  use_backend internal if { src 10.0.0.0/8 }
+frontend sql
+  bind :5001
+  bind :5000
+  acl is_read dst_port 5001
+  use_backend reads if is_read
+  default_backend writes
+${['reads', 'writes', 'internal', 'unused'].map((name) => `backend ${name}\n  server-template pg 2 db:5432`).join('\n')}`;
+  expect(parse(text).routes).toMatchObject({
+    reads: { port: 5001, servers: { pg1: 'db:5432', pg2: 'db:5432' } },
+    writes: { port: 5000 },
+    internal: { port: 4000 },
+    unused: { port: null },
+  });
+});

@@ -1,0 +1,60 @@
+import type { Wants } from './configuration.ts';
+import { argumentsOf, type Line, optionOf } from './sections.ts';
+
+/** Which role passes a backend's health check. The last `option` that names a kind of check counts. */
+export function rolePassedBy(lines: readonly Line[]): Wants {
+  const [kind, ...request] = argumentsOf(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
+  if (kind !== 'httpchk') return redisRole(lines);
+  const sent = argumentsOf(lines, 'http-check', 'send').flatMap((words) => optionOf(words, 'uri') ?? []);
+  const role = patroniRole(sent.at(-1) ?? request.find((word) => word.startsWith('/')) ?? '/');
+  // A check that expects a refusal passes the other members, including those that are not running.
+  const expected = argumentsOf(lines, 'http-check', 'expect').map(expectationOf).at(-1);
+  const isInverted = expected?.match === 'status' && expected.pattern === (expected.isNegated ? '200' : '503');
+  return isInverted ? (role === 'writes' ? 'reads' : null) : role;
+}
+
+/** Patroni's REST API answers 200 to these only in that role (patroni docs/rest_api.rst). */
+function patroniRole(path: string): Wants {
+  if (/^\/(primary|master|leader|read-write|)(\?|$)/.test(path)) return 'writes';
+  return /^\/(replica|read-only|sync|async|quorum)/.test(path) ? 'reads' : null;
+}
+
+/** Any `expect` may name the role: the manual's own Redis check goes on to expect the answer to QUIT ("option tcp-check"). */
+function redisRole(lines: readonly Line[]): Wants {
+  const roles = argumentsOf(lines, 'tcp-check', 'expect').flatMap((words): Wants[] => {
+    const { match, pattern, isNegated } = expectationOf(words);
+    const text = match === 'binary' ? Buffer.from(pattern, 'hex').toString() : pattern;
+    const [isMaster, isReplica] = [text.includes('role:master'), /role:slave|master_link_status:up/.test(text)];
+    if (isMaster === isReplica || (isNegated && !text.includes('role:'))) return [];
+    return [isMaster !== isNegated ? 'writes' : 'reads'];
+  });
+  return roles.at(-1) ?? null;
+}
+
+/** Each of these takes one argument, and may stand before or after the match. */
+const expectOptions = /^(comment|min-recv|ok-status|error-status|tout-status|on-success|on-error|status-code)$/;
+
+/** `expect [options] [!] <match> <pattern>` */
+function expectationOf(words: Line): { readonly match: string; readonly pattern: string; readonly isNegated: boolean } {
+  let at = 0;
+  let isNegated = false;
+  for (; words[at] === '!' || expectOptions.test(words[at] ?? ''); at += words[at] === '!' ? 1 : 2) {
+    if (words[at] === '!') isNegated = !isNegated;
+  }
+  return { match: words[at] ?? '', pattern: words[at + 1] ?? '', isNegated };
+}
+
+/**
+ * The longest a server that is down takes to come up: `downinter` until the first check, then `fastinter` between the rest of the
+ * `rise` checks. Both default to `inter` (configuration manual, "inter").
+ */
+export function timeToRiseMs(options: Line): number {
+  const interval = (name: string): number => durationMs(optionOf(options, name) ?? optionOf(options, 'inter'));
+  return interval('downinter') + ((Number(optionOf(options, 'rise')) || 2) - 1) * interval('fastinter');
+}
+
+/** `3s`, `500ms`; milliseconds where no unit is named (manual, 2.5 "Time format"). */
+function durationMs(text: string | undefined): number {
+  const [, number = '2000', unit = 'ms'] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(text ?? '') ?? [];
+  return Number(number) * { us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }[unit as 'ms'];
+}

@@ -1,0 +1,57 @@
+import { argumentsOf, type Line, type Section } from './sections.ts';
+
+/** One port of a `bind` line, with the options of that line. */
+export type Listener = { readonly port: number; readonly options: Line; readonly isLoopback: boolean };
+
+/**
+ * Where clients reach a proxy: its own `bind`s, and those of the frontends that choose it. Certain ones come first, then those
+ * behind a condition that depends on more than the port (configuration manual, "use_backend" and "default_backend").
+ */
+export function listenersOf(target: Section, all: readonly Section[]): readonly Listener[] {
+  const certain: Listener[] = [];
+  const possible: Listener[] = [];
+  for (const frontend of all) {
+    for (const listener of bindsOf(frontend)) {
+      const rules = argumentsOf(frontend.lines, 'use_backend').map(([backend, ...condition]) => ({
+        backend,
+        applies: appliesTo(listener.port, condition, frontend),
+      }));
+      const fallback = argumentsOf(frontend.lines, 'default_backend').at(-1)?.[0];
+      const decisive = rules.findIndex(({ applies }) => applies === true);
+      const chosen = rules[decisive]?.backend ?? fallback ?? (frontend.kind === 'listen' ? frontend.name : null);
+      const reached = decisive < 0 ? rules : rules.slice(0, decisive);
+      if (frontend === target ? frontend.kind === 'frontend' || chosen === target.name : isBackend(target, chosen)) {
+        certain.push(listener);
+      } else if (reached.some(({ backend, applies }) => applies === null && isBackend(target, backend))) {
+        possible.push(listener);
+      }
+    }
+  }
+  // The loopback of a container is not reachable from outside it.
+  return [certain, possible].flatMap((some) => some.toSorted((a, b) => Number(a.isLoopback) - Number(b.isLoopback)));
+}
+
+const isBackend = ({ kind, name }: Section, chosen: string | null | undefined): boolean =>
+  kind !== 'frontend' && name === chosen;
+
+/** `bind :80,10.0.0.1:8000-8010 ssl`. Of a range, the first port; sockets in the file system have none. */
+const bindsOf = ({ ownLines }: Section): readonly Listener[] =>
+  argumentsOf(ownLines, 'bind').flatMap(([addresses = '', ...options]) =>
+    addresses.split(',').flatMap((address) => {
+      const port = /:(\d+)(?:-\d+)?$/.exec(address)?.[1];
+      const isLoopback = /^(\w+@)?(127\.|localhost:|\[?::1\]?:)/.test(address);
+      return port === undefined ? [] : [{ port: Number(port), options, isLoopback }];
+    }),
+  );
+
+/** Whether `if …` or `unless …` holds for connections to a port; null if that depends on anything else. */
+function appliesTo(port: number, [keyword, ...terms]: Line, { lines }: Section): boolean | null {
+  if (keyword === undefined) return true;
+  const [name = ''] = terms;
+  const isAnonymous = name === '{' && terms.indexOf('}') === terms.length - 1;
+  const tests = isAnonymous ? [terms.slice(1, -1)] : terms.length === 1 ? argumentsOf(lines, 'acl', name) : [];
+  const isByPort = tests.length > 0 && tests.every((test) => /^dst_port( eq)?( \d+)+$/.test(test.join(' ')));
+  if (!isByPort && terms.join() !== 'TRUE') return null;
+  const holds = !isByPort || tests.some((test) => test.includes(String(port)));
+  return holds === (keyword === 'if');
+}
