@@ -1,20 +1,20 @@
 import { StackError } from '../../base/errors.ts';
 import { list, plain } from '../../base/format.ts';
+import { untilDisplayed, withRollback } from '../kit/actions/rollback.ts';
+import { settleFirst } from '../kit/actions/settle-first.ts';
 import { wayTo } from '../kit/actions/targets.ts';
 import { previewOf, refusal } from '../kit/preview.ts';
-import type { Action, Given, Seen, Target } from '../kit/types.ts';
-import type { HaproxyRoute, HaproxyServer } from './claim.ts';
-import { openStatistics } from './statistics.ts';
+import type { Action, Given, Running, Seen, Target } from '../kit/types.ts';
+import { actionsFor, formOf, labelOf, readServer, restoreState, restoreStep, setAdminState } from './admin-state.ts';
+import { type AdminState, adminStateOf, type HaproxyRoute, type HaproxyServer } from './claim.ts';
+import type { ServerName } from './drains.ts';
 
 type Order = {
   readonly id: string;
   readonly label: string;
   readonly does: string;
-  /** As the statistics page takes it (HAProxy src/stats-html.c). */
-  readonly action: 'drain' | 'maint' | 'ready';
+  readonly action: AdminState;
   readonly effect: (server: string, sessions: number) => string;
-  /** By its status it is so. */
-  readonly done: RegExp;
   readonly result: string;
 };
 
@@ -25,7 +25,6 @@ const orders: readonly Order[] = [
     does: 'Sends a server no new sessions; those that it has go on.',
     action: 'drain',
     effect: (server, sessions) => `${server} gets no new sessions; its ${sessions} go on until they end by themselves.`,
-    done: /^DRAIN/,
     result: 'gets no new sessions',
   },
   {
@@ -35,7 +34,6 @@ const orders: readonly Order[] = [
     action: 'maint',
     effect: (server, sessions) =>
       `${server} gets nothing, whatever its check says; its ${sessions} sessions end where HAProxy is told to end them.`,
-    done: /^MAINT/,
     result: 'is in maintenance',
   },
   {
@@ -44,12 +42,9 @@ const orders: readonly Order[] = [
     does: 'Ends draining and maintenance: the check decides again.',
     action: 'ready',
     effect: (server) => `${server} gets sessions again as soon as it passes its check.`,
-    done: /^(?!DRAIN|MAINT)/,
     result: 'is checked again',
   },
 ];
-
-const toldDeadlineMs = 15_000;
 
 type Place = { readonly route: HaproxyRoute; readonly server: HaproxyServer };
 
@@ -64,8 +59,29 @@ const nameOf = ({ route, server }: Place): string => `${route.name}/${server.nam
 const chosen = ({ targets: [target], input }: Given, seen: Seen): Place | null =>
   placesOf(target ?? { member: null }, seen).find((place) => nameOf(place) === input.trim()) ?? null;
 
-const bodyOf = ({ route, server }: Place, { action }: Order): string =>
-  new URLSearchParams({ s: server.name, action, b: route.name }).toString();
+const serverNameOf = ({ route, server }: Place): ServerName => ({ backend: route.name, server: server.name });
+
+async function run(running: Running, { action: state, result }: Order): Promise<string> {
+  const { means, targets, seen } = running;
+  const [place, member] = [chosen(running, means.seen() ?? seen), targets[0]?.member ?? ''];
+  const missing = new StackError('precondition', `${member} no longer has that server`);
+  if (place === null) throw missing;
+  const name = serverNameOf(place);
+  // Bringing a server back needs neither the journal nor its lock, so that nothing stands in its way.
+  if (state !== 'ready') await settleFirst(means);
+  const access = await wayTo(means, 'haproxy', member);
+  const before = await readServer(access, name);
+  if (before === null) throw missing;
+  const apply = () => setAdminState(access, name, before, state);
+  const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${labelOf(name)} at ${member}`;
+  const steps = [restoreStep(access, name, adminStateOf(before), what)];
+  const after = await (state === 'ready'
+    ? apply()
+    : withRollback(means, { what, steps, undo: (step) => restoreState(access, step) }, apply));
+  await untilDisplayed(running, (now) => adminStateOf(chosen(running, now)?.server ?? before) === state);
+  const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
+  return `${labelOf(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its check' : ''}`;
+}
 
 export const haproxyActions: readonly Action[] = orders.map((order) => ({
   id: order.id,
@@ -86,27 +102,11 @@ export const haproxyActions: readonly Action[] = orders.map((order) => ({
     }
     return previewOf({
       effects: [order.effect(plain(nameOf(place)), place.server.sessions)],
-      literal: [`POST ${plain(bodyOf(place, order))}   # to its statistics page`],
+      literal: actionsFor(place.server, order.action).map(
+        (action) => `POST ${plain(formOf(serverNameOf(place), action))}   # to its statistics page`,
+      ),
       choices: [{ id: 'go', label: order.label.toLowerCase() }],
     });
   },
-  async run(running) {
-    const { means, targets, seen, signal, say } = running;
-    const [place, name] = [chosen(running, means.seen() ?? seen), targets[0]?.member ?? ''];
-    if (place === null) throw new StackError('precondition', `${name} no longer has that server`);
-    const page = openStatistics(await wayTo(means, 'haproxy', name));
-    try {
-      await page.order(bodyOf(place, order));
-    } finally {
-      page.close();
-    }
-    say(`${name} took it`);
-    const server = plain(nameOf(place));
-    await means.until((now) => order.done.test(chosen(running, now)?.server.status ?? ''), {
-      deadlineMs: toldDeadlineMs,
-      what: `${server} ${order.result}`,
-      signal,
-    });
-    return `${server} ${order.result}`;
-  },
+  run: (running) => run(running, order),
 }));

@@ -11,6 +11,10 @@ export type HaproxyServer = {
   readonly backup: boolean;
   /** Why it is as it is: `L7STS 503`; null: it is not asked. */
   readonly check: string | null;
+  /** paws-top drained it, which `status` does not show while it is DOWN. */
+  readonly isDrained?: true;
+  /** The configuration has it in maintenance from the start. */
+  readonly isSpare?: true;
 };
 
 /** One backend, and what its clients get. */
@@ -59,6 +63,7 @@ export function parseStats(
           sessions: Number(server('scur')),
           backup: server('bck') === '1',
           check: [server('check_status'), server('check_code')].filter(Boolean).join(' ') || null,
+          ...(known?.disabled?.includes(server('svname')) ? { isSpare: true as const } : {}),
         })),
         inAfterMs: known?.inAfterMs ?? null,
       };
@@ -81,3 +86,15 @@ export function receivers({ servers }: HaproxyRoute): readonly HaproxyServer[] {
   const first = up.filter(({ backup }) => !backup);
   return first.length > 0 ? first : up.slice(0, 1);
 }
+
+/** As the statistics page takes it (HAProxy src/stats-html.c). */
+export type AdminState = 'drain' | 'maint' | 'ready';
+
+/** The state that an operator has set. `MAINT (resolution)`, `MAINT (via …)` and `DRAIN (agent)` have other causes. */
+export function adminStateOf({ status, isDrained }: HaproxyServer): AdminState {
+  if (status === 'MAINT') return 'maint';
+  return isDrained || /^DRAIN(?! \(agent)/.test(status) ? 'drain' : 'ready';
+}
+
+/** These take precedence in `status` over the state that an operator has set (src/stats-proxy.c). */
+export const hidesAdminState = ({ status }: HaproxyServer): boolean => /^(DOWN|NOLB|MAINT \()/.test(status);

@@ -25,5 +25,6 @@ export const haproxy: System<Haproxy> = {
     predict: predictHaproxy,
   },
   operations: async () => (await import('./operations.ts')).operations,
+  undo: { 'restore-state': async () => (await import('./admin-state.ts')).runUndo },
   doctor: async () => (await import('./doctor.ts')).examination,
 };

@@ -6,8 +6,10 @@ import type { Level, Reason, RowReading } from '../../stack/report.ts';
 import type { Probed, Snapshot } from '../../stack/snapshot.ts';
 import type { Below } from '../system.ts';
 import { type Behind, behind } from './behind.ts';
-import { getsTraffic, type HaproxyClaim, type HaproxyRoute, receivers } from './claim.ts';
+import { adminStateOf, getsTraffic, type HaproxyClaim, type HaproxyRoute, receivers } from './claim.ts';
 import type { Wants } from './configuration.ts';
+
+type Withheld = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 
 export type HaproxyRow = RowReading & {
   readonly routes: readonly {
@@ -18,6 +20,8 @@ export type HaproxyRow = RowReading & {
     readonly sessions: number;
     readonly queued: number;
   }[];
+  /** Servers that an operator has drained or put into maintenance; absent if there are none. */
+  readonly withheld?: readonly Withheld[];
   readonly sessions: number | null;
   readonly queued: number | null;
   readonly latencyMs: number | null;
@@ -35,6 +39,18 @@ export function writesTo(members: readonly HaproxyRow[]): string | null {
 /** `primary → patroni2 · replicas → patroni1 patroni3`. */
 export const sends = ({ routes }: HaproxyRow): string =>
   routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'nobody'}`).join(' · ');
+
+/** `primary/patroni2 is drained`. */
+export const describeWithheld = ({ backend, server, state }: Withheld): string =>
+  `${plain(`${backend}/${server}`)} is ${state === 'drain' ? 'drained' : 'in maintenance'}`;
+
+const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
+  servers.flatMap((server) => {
+    const state = adminStateOf(server);
+    return state === 'ready' || (state === 'maint' && server.isSpare)
+      ? []
+      : [{ backend: name, server: server.name, state }];
+  });
 
 type Node = Present<Probed<HaproxyClaim>> & { readonly routes: readonly Joined[] };
 /** A route, the databases behind it, and who of them gets what comes now. */
@@ -57,8 +73,25 @@ export function assessHaproxy(
   const reasons = [
     ...memberReasons(nodes, { system: 'haproxy', role: () => null, unknown: false, canLose: null }),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => routeReasons(name, route))),
+    ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => withheldReasons(name, route))),
   ];
   return { report: { verdict: worst(reasons), members: nodes.map((node) => rowOf(node, snapshot.at)) }, reasons };
+}
+
+const isAllWithheld = ({ servers }: HaproxyRoute): boolean =>
+  servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status));
+
+/** A database that is withheld gets no sessions even after a failover to it. */
+function withheldReasons(name: string, route: HaproxyRoute): readonly Reason[] {
+  if (route.wants === null || isAllWithheld(route)) return [];
+  return withheldIn(route).map((one) =>
+    because(
+      'haproxy',
+      'degraded',
+      name,
+      `${describeWithheld(one)} at ${name}: it gets no new sessions until "Server back"`,
+    ),
+  );
 }
 
 function routeReasons(name: string, route: Joined): readonly Reason[] {
@@ -67,9 +100,7 @@ function routeReasons(name: string, route: Joined): readonly Reason[] {
   const backend = plain(route.name);
   if (to.length === 0) {
     const isFor = route.wants === null ? '' : `for ${route.wants} `;
-    const why = route.servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status))
-      ? 'all are in maintenance'
-      : 'no server passes its check';
+    const why = isAllWithheld(route) ? 'all are in maintenance' : 'no server passes its check';
     return say(route.wants === 'reads' ? 'degraded' : 'down', `has nobody ${isFor}behind ${backend}: ${why}`);
   }
   if (leader === null || route.wants !== 'writes') return [];
@@ -89,11 +120,13 @@ function routeReasons(name: string, route: Joined): readonly Reason[] {
 
 function rowOf(node: Node, at: number): HaproxyRow {
   const { routes } = node;
+  const withheld = routes.flatMap(withheldIn);
   const sum = (field: 'sessions' | 'queued') =>
     routes.length === 0 ? null : routes.reduce((all, route) => all + route[field], 0);
   return {
     ...rowReading(node, at),
     routes: routes.map(({ name, wants, to, sessions, queued }) => ({ name, wants, to, sessions, queued })),
+    ...(withheld.length === 0 ? {} : { withheld }),
     sessions: sum('sessions'),
     queued: sum('queued'),
     latencyMs: node.reading.tookMs,

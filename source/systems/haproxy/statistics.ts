@@ -5,29 +5,44 @@ import { failure, socketFailure } from '../kit/failures.ts';
 import { openJsonClient } from '../kit/http.ts';
 import { type HaproxyClaim, parseStats } from './claim.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
+import { openDrains } from './drains.ts';
 
 export type Statistics = Connection & {
   read(): Promise<HaproxyClaim>;
   /** A line of its form, as a browser sends it. @throws StackError where it is not done */
   order(form: string): Promise<void>;
+  readonly drains: Pick<ReturnType<typeof openDrains>, 'add' | 'delete'>;
 };
 
 const orderDeadlineMs = 5_000;
+const denial = 'its statistics page accepts no changes: add "stats admin" to its configuration';
+
+export const isDenied = (error: unknown): boolean => error instanceof StackError && error.message.includes(denial);
 
 /** The statistics page of one HAProxy, by which it is also operated (management guide, "stats admin"). */
-export function openStatistics({ member, endpoint, tls, credentials, path = '/', told }: Access): Statistics {
+export function openStatistics(access: Access): Statistics {
+  const { member, endpoint, tls, credentials, path = '/', told } = access;
   const subject = subjectOf(member.name, endpoint);
   if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
   const { username, password } = credentials;
   const secret = password === null ? null : `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
   const client = openJsonClient(endpoint, tls, subject, () => secret);
   const routes = (told ?? {}) as HaproxyConfiguration['routes'];
+  async function get(options: string): Promise<string> {
+    const { status, text } = await client.getText(`${path};${options}`);
+    if (status !== 200) throw failure('rejected', subject, undefined, `HTTP ${status} for its statistics`);
+    return text;
+  }
+  const drains = openDrains(access, async () => {
+    // Only the HTML page has the uptime. A scope that matches no proxy keeps it short.
+    const uptime = /uptime = <\/b> *(\d+)d (\d+)h(\d+)m(\d+)s/.exec(await get('norefresh;scope=:none:'));
+    if (uptime === null) throw failure('garbage', subject, undefined, 'no uptime on its statistics page');
+    const [, days = 0, hours = 0, minutes = 0, seconds = 0] = uptime.map(Number);
+    return Date.now() - 1_000 * (((days * 24 + hours) * 60 + minutes) * 60 + seconds);
+  });
   return {
-    async read() {
-      const { status, text } = await client.getText(`${path};csv`);
-      if (status !== 200) throw failure('rejected', subject, undefined, `HTTP ${status} for its statistics`);
-      return parseStats(text, { routes }, subject);
-    },
+    drains,
+    read: () => drains.annotate(async () => parseStats(await get('csv'), { routes }, subject)),
     async order(form) {
       const signal = AbortSignal.timeout(orderDeadlineMs);
       const { status, location } = await client.submit(path, form, signal).catch((error: unknown) => {
@@ -37,10 +52,8 @@ export function openStatistics({ member, endpoint, tls, credentials, path = '/',
       // It answers by sending the browser on, to a page that says what came of it.
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
       if (result === 'DONE') return;
-      const why =
-        result === 'DENY' || result === undefined
-          ? `its page may not do that: stats admin (HTTP ${status})`
-          : `it says ${result}`;
+      if (result === 'DENY') throw failure('rejected', subject, undefined, denial);
+      const why = result === undefined ? `HTTP ${status} for a change` : `it says ${result}`;
       throw failure('rejected', subject, undefined, why);
     },
     close: () => client.close(),

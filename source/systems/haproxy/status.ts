@@ -1,7 +1,7 @@
 import * as format from '../../base/format.ts';
 import { cell, right } from '../../text/plain-table.ts';
 import { nameCell, note, now, rtt, type StatusPart } from '../kit/status.ts';
-import { type HaproxyReport, sends, writesTo } from './rules.ts';
+import { describeWithheld, type HaproxyReport, sends, writesTo } from './rules.ts';
 
 export const status: StatusPart<HaproxyReport> = {
   facts: ({ members }) => [writesTo(members)].filter((fact) => fact !== null),
@@ -12,6 +12,6 @@ export const status: StatusPart<HaproxyReport> = {
     right(format.count(now(row, row.sessions))),
     right(format.count(now(row, row.queued))),
     right(rtt(now(row, row.latencyMs))),
-    note(row),
+    note(row, ...(row.withheld ?? []).map(describeWithheld)),
   ],
 };

@@ -1,0 +1,65 @@
+import { createHash } from 'node:crypto';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { stackDir, writePrivately } from '../../engine/state-dir.ts';
+import type { Access } from '../../engine/types.ts';
+import { codeOf } from '../kit/failures.ts';
+import { adminStateOf, type HaproxyClaim, type HaproxyServer, hidesAdminState } from './claim.ts';
+
+/** A server as HAProxy's commands name it. */
+export type ServerName = { readonly backend: string; readonly server: string };
+
+/** Uptime is in whole seconds, and its request takes time. */
+const startToleranceMs = 3_000;
+
+/**
+ * The drains that paws-top has set at one HAProxy. A drained server that fails its check is reported as DOWN, and no field of the
+ * statistics tells it from any other (src/stats-proxy.c), so they are kept on disk: one empty file each, named after the server and
+ * the start of the HAProxy process, with which a drain ends.
+ */
+export function openDrains({ member, endpoint }: Access, readStartTime: () => Promise<number>) {
+  const proxy = member.container || `${endpoint?.host}:${endpoint?.port}`;
+  // No Compose project has a name that begins with a dot.
+  const folder = join(stackDir(process.env, '.haproxy-drains'), digestOf(proxy));
+  const keyOf = ({ backend, server }: ServerName): string => digestOf(`${backend}/${server}`);
+  const list = (): Promise<readonly string[]> =>
+    readdir(folder).catch((error: unknown) => {
+      if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(codeOf(error))) return [];
+      throw error;
+    });
+  const remove = (file: string): Promise<void> => rm(join(folder, file), { force: true });
+
+  return {
+    async add(name: ServerName): Promise<void> {
+      await writePrivately(join(folder, `${keyOf(name)}-${await readStartTime()}`), '');
+    },
+    async delete(name: ServerName): Promise<void> {
+      await Promise.all((await list()).filter((file) => file.startsWith(keyOf(name))).map(remove));
+    },
+    /** Marks the drained servers that are DOWN, and forgets drains that have visibly ended. */
+    async annotate(read: () => Promise<HaproxyClaim>): Promise<HaproxyClaim> {
+      // Listed first, so that statistics from before a drain cannot end it.
+      const files = (await list()).filter((file) => /-\d+$/.test(file));
+      const claim = await read();
+      if (files.length === 0) return claim;
+      const startedAt = await readStartTime();
+      const current = files.filter((file) => Math.abs(Number(file.split('-')[1]) - startedAt) <= startToleranceMs);
+      const kept = new Set<string>();
+      const mark = (backend: string, server: HaproxyServer): HaproxyServer => {
+        const file = current.find((one) => one.startsWith(keyOf({ backend, server: server.name })));
+        if (file === undefined || !(hidesAdminState(server) || adminStateOf(server) === 'drain')) return server;
+        kept.add(file);
+        return { ...server, isDrained: true };
+      };
+      const routes = claim.routes.map((route) => ({
+        ...route,
+        servers: route.servers.map((server) => mark(route.name, server)),
+      }));
+      // A state directory that is read-only must not fail the poll.
+      await Promise.allSettled(files.filter((file) => !kept.has(file)).map(remove));
+      return { routes };
+    },
+  };
+}
+
+const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
