@@ -29,6 +29,8 @@ export type Track = {
 export type TrackOptions = {
   readonly follow: boolean;
   readonly first: () => First;
+  /** The source's name, which changes when its service is scaled up. */
+  readonly name: () => string;
   readonly sink: Sink;
   readonly tracker: () => Tracker;
   readonly turns: Turns;
@@ -207,7 +209,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
         else {
           const { kind, message } = toProblem(error);
           refused = kind === 'rejected';
-          set('lost', `the log of ${source.service} can't be read: ${message}`);
+          set('lost', `the log of ${options.name()} can't be read: ${message}`);
           if (!follow && refused) break;
           waitMs = await later(waitMs, signal);
           continue;

@@ -4,7 +4,7 @@ import { serviceAt } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import { entryTracker } from '../entries.ts';
-import { isSelected, nameReplicas } from '../source-names.ts';
+import { isSelected, nameReplicas, sourceName } from '../source-names.ts';
 import type { Following, Moment, Sink, Source, SourceState } from '../types.ts';
 import type { First } from './follow.ts';
 import { readingTurns } from './follow-turns.ts';
@@ -113,6 +113,7 @@ export function createFollowing(options: FollowingOptions): Reading {
         ...options,
         follow,
         first: () => first(name),
+        name: () => sourceName(named[source.index] ?? source),
         sink,
         tracker: entryTracker,
         turns,
