@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
+import { sslVariables } from '../../base/ssl-modes.ts';
 import { isSameEngine, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { readEntry } from './journal-entry.ts';
@@ -36,8 +37,10 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     return join(folder, `${id}${suffix}`);
   };
 
+  const ssl = { mode: env[sslVariables.mode] || undefined, rootCert: env[sslVariables.rootCert] || undefined };
+  const defaults = ssl.mode === undefined && ssl.rootCert === undefined ? {} : { ssl };
   const write: Journal['write'] = async (entry) =>
-    writePrivately(pathOf(entry.id), `${JSON.stringify(entry, null, 2)}\n`);
+    writePrivately(pathOf(entry.id), `${JSON.stringify({ ...defaults, ...entry }, null, 2)}\n`);
 
   return {
     project,

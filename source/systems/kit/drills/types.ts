@@ -158,6 +158,8 @@ export type JournalEntry = {
   /** When the dead-man undoes it. */
   readonly deadlineAt: number;
   readonly undo: readonly Undo[];
+  /** `--sslmode` and `--sslrootcert` of the process that wrote it, so that a later `heal` verifies members as strictly. */
+  readonly ssl?: { readonly mode?: string | undefined; readonly rootCert?: string | undefined };
   /** Why the last attempt to undo it failed. */
   readonly failure?: string;
   /** The process that will undo it as long as it lives. `startedAt`: its start time, so that a reused pid is not it. */
