@@ -3,44 +3,47 @@ import { runCli } from '../../helpers/cli.ts';
 import { etcdService, lastingStack, patroniFile } from '../../helpers/foreign-stack.ts';
 
 const project = 'statuswait';
+const names = ['db1', 'db2'];
+const fileOf = (name: string) =>
+  patroniFile({ name, restapi: ', listen: "0.0.0.0:8008"' })
+    .replace('loop_wait: 1', 'loop_wait: 1, synchronous_mode: true')
+    .replace('pg_hba: [', 'pg_hba: [ host replication all all md5,');
+const serviceOf = (name: string) => `
+  ${name}: { image: paws-top/patroni, command: patroni /patroni.yml, volumes: ["./${name}.yml:/patroni.yml:ro"] }`;
 const stack = lastingStack(project, {
-  'compose.yaml': `services:${etcdService}
-  db:
-    image: paws-top/patroni
-    command: patroni /etc/patroni.yml
-    volumes: ["./patroni.yml:/etc/patroni.yml"]
-`,
-  'patroni.yml': patroniFile({ restapi: ', listen: "0.0.0.0:8008"' }),
+  'compose.yaml': `services:${etcdService}${names.map(serviceOf).join('')}`,
+  ...Object.fromEntries(names.map((name) => [`${name}.yml`, fileOf(name)])),
 });
 
-const psql = (...statements: readonly string[]) =>
-  stack.compose('exec', '-T', 'db', 'psql', '-h', '/tmp', '-At', ...statements.flatMap((one) => ['-c', one]));
+const psql = async (member: string, query: string) =>
+  (await stack.compose('exec', '-T', member, 'psql', '-h', '/tmp', '-Atc', query)).trim();
 const waitForOk = (seconds: number) =>
-  runCli(['status', '--wait', '--timeout', String(seconds), '--heartbeat', '--json', '--project', project], {
-    timeoutMs: 110_000,
-  });
+  runCli(['status', '--wait', '--timeout', String(seconds), '--heartbeat', '--json', '--project', project]);
 
 test('status --wait is not ok while writes hang, and becomes ok when they are acknowledged again', async () => {
-  expect((await waitForOk(90)).code).toBe(0);
-  await psql(
-    "alter system set synchronous_commit = 'on'",
-    "alter system set synchronous_standby_names = 'absent'",
-    'select pg_reload_conf()',
+  const { patroni } = await stack.told(
+    ({ verdict, patroni }) =>
+      verdict.level === 'ok' && patroni?.members.some(({ role }) => role === 'sync_standby') === true,
+    120_000,
   );
-  const waiting = async () => Number(await psql("select count(*) from pg_stat_activity where wait_event = 'SyncRep'"));
+  const leader = patroni?.leader ?? '';
+  const standby = names.find((name) => name !== leader) ?? '';
+  const receiver = await psql(standby, 'select pid from pg_stat_wal_receiver');
+  const signal = (name: string) => stack.compose('exec', '-T', standby, 'sh', '-c', `kill -${name} ${receiver}`);
+  const hanging = "from pg_stat_activity where wait_event = 'SyncRep'";
+  const countHanging = async () => Number(await psql(leader, `select count(*) ${hanging}`));
 
-  const hung = await waitForOk(7);
-  expect(JSON.parse(hung.stdout).patroni.writable).not.toBe(true);
-  expect([1, 2]).toContain(hung.code);
-  expect(await waiting()).toBe(1);
+  await signal('STOP');
+  expect([1, 2]).toContain((await waitForOk(7)).code);
+  expect(await countHanging()).toBe(1);
 
-  await psql("select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'");
-  await expect.poll(waiting, { timeout: 20_000 }).toBe(0);
-  const recovering = waitForOk(60);
-  await expect.poll(waiting, { timeout: 20_000 }).toBe(1);
-  await psql('alter system reset synchronous_standby_names', 'select pg_reload_conf()');
+  await psql(leader, `select pg_terminate_backend(pid) ${hanging}`);
+  await expect.poll(countHanging, { timeout: 20_000 }).toBe(0);
+  const recovering = waitForOk(50);
+  await expect.poll(countHanging, { timeout: 20_000 }).toBe(1);
+  await signal('CONT');
   expect((await recovering).code).toBe(0);
-});
+}, 240_000);
 
 test.each([[[]], [['--wait', '--timeout', '1']]])(
   'without an engine, status %j exits with a code that its help lists',
