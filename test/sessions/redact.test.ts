@@ -120,6 +120,7 @@ test.each([
   ['hello 3 auth app hush', 'hello 3 auth … …'],
   ['migrate db 6379 a 0 50 auth2 app hush', 'migrate db 6379 a 0 50 auth2 … …'],
   ['config set masterauth hush', 'config set masterauth …'],
+  ['config set primaryauth hush', 'config set primaryauth …'],
   ['setex user:7:password 60 hush', 'setex user:7:password … …'],
   ['set api_key hush', 'set api_key …'],
   ['get reset:token:hush', 'get reset:token:…'],
