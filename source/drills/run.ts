@@ -24,10 +24,11 @@ import { changesNetwork } from './faults/fault-network.ts';
 import type { Journal } from './journal/journal.ts';
 import { tryLock } from './journal/lock.ts';
 import { type Safety, standBy } from './journal/safety.ts';
-import { openLedger, openLedgerThrough, runOf } from './ledgers.ts';
+import { openLedger, runOf } from './ledgers.ts';
 import { behind, measuredSystems } from './measured.ts';
 import { whatMoved } from './plan.ts';
 import { stopsByMs } from './prediction.ts';
+import { openProxyLedger } from './proxy-ledger.ts';
 import { createRecorder, type Recorder } from './recorder.ts';
 import { backAgain, followRedundancy, held, readBack, writesFlow, writingSteadily } from './recovery.ts';
 import { withLimits } from './report/expectations.ts';
@@ -69,7 +70,7 @@ const hiccupMs = 2_000;
 export async function runDrill(options: RunOptions): Promise<DrillReport> {
   const recorder = createRecorder(options.plan, options.onProgress);
   recorder.enter('preparing', 'everything to be looked at once more');
-  const opened: Opened = { ledgers: [], close: [] };
+  const opened: Opened = { ledgers: [], unmeasured: [], close: [] };
   let report: DrillReport;
   try {
     report = await drill(options, recorder, opened);
@@ -86,7 +87,7 @@ export async function runDrill(options: RunOptions): Promise<DrillReport> {
   }
   // Every output, live or stored, gets this one value: nothing may change the verdict afterwards.
   const final: DrillReport = {
-    ...withLimits(report, options.plan.drill.limits),
+    ...withLimits({ ...report, why: [report.why, ...opened.unmeasured].join(' ') }, options.plan.drill.limits),
     ...(hostLoad === undefined ? {} : { hostLoad }),
     timeline: recorder.timeline(),
   };
@@ -102,6 +103,8 @@ function whyEnded(error: unknown, signal: AbortSignal): string {
 
 type Opened = {
   ledgers: readonly Ledger[];
+  /** Why proxies were left out, in sentences. */
+  readonly unmeasured: string[];
   load?: ReturnType<typeof measureHostLoad>;
   readonly close: (() => unknown)[];
 };
@@ -247,10 +250,12 @@ async function openLedgers(
   const systems = measuredSystems().filter((system) => plan.drill.expects[system] !== undefined);
   const options = { ...given, deadlineMs: Math.round(attemptDeadlineMs * distance()), most: mostAttempts };
   for (const system of systems) {
-    const through = behind(system) !== system;
-    const ledger = await (through ? openLedgerThrough(system, options) : openLedger(system, options));
-    if (ledger === null) {
-      note('paws-top', `${system} is not measured: no way through it to ${behind(system)} is known`);
+    const isProxy = behind(system) !== system;
+    const ledger = await (isProxy ? openProxyLedger(system, options) : openLedger(system, options));
+    if (typeof ledger === 'string') {
+      const text = `${system} is not measured: ${ledger}`;
+      note('paws-top', text);
+      opened.unmeasured.push(text.replace(/\.?$/, '.'));
       continue;
     }
     opened.ledgers = [...opened.ledgers, ledger];
