@@ -86,6 +86,8 @@ export type SslPolicy = {
   readonly ca?: readonly string[];
   /** With `verify-full`, the certificate must be for one of these. */
   readonly hostNames: readonly string[];
+  /** The mode requires TLS, but nothing says that the member has it. */
+  readonly isTlsAssumed?: true;
 };
 
 export type Credentials = { readonly username: string | null; readonly password: string | null };

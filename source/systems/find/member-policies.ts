@@ -1,3 +1,4 @@
+import { requiresTls } from '../../base/ssl-modes.ts';
 import type { Settings, SslSettings } from '../../engine/project-file.ts';
 import type { SslPolicy } from '../../engine/types.ts';
 import type { Finding } from './finding.ts';
@@ -34,17 +35,14 @@ export async function memberPolicies(subject: Subject): Promise<MemberPolicies> 
       usesLibpqDefaults: !isShipped,
     });
   const plaintext = settings?.tls === false ? ({ sslmode: 'disable' } as const) : undefined;
+  async function forOwnPort(): Promise<SslPolicy | undefined> {
+    // Beside `tls: false`, the sslmode of a Patroni member is for its PostgreSQL alone.
+    const layers = find.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
+    const policy = await sslPolicyOf({ hasTls, ca: found?.own?.ca, settings: layers, defaults, hostNames });
+    return policy && requiresTls(policy.mode) && !hasTls ? { ...policy, isTlsAssumed: true } : policy;
+  }
   return {
-    own: find.speaksPostgres
-      ? await forPostgres('own', [settings])
-      : await sslPolicyOf({
-          hasTls,
-          ca: found?.own?.ca,
-          // Beside `tls: false`, the sslmode of a Patroni member is for its PostgreSQL alone.
-          settings: find.postgres === undefined ? [settings, plaintext] : [plaintext, settings],
-          defaults,
-          hostNames,
-        }),
+    own: await (find.speaksPostgres ? forPostgres('own', [settings]) : forOwnPort()),
     postgres: find.postgres === undefined ? undefined : await forPostgres('postgres', [settings?.postgres, settings]),
   };
 }

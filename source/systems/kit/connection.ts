@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint } from '../../engine/types.ts';
 import { withinDeadline } from './deadline.ts';
-import { failure, socketFailure } from './failures.ts';
+import { failure, socketFailure, withoutTlsFailure } from './failures.ts';
 import type { Probe } from './probe.ts';
 
 /**
@@ -27,6 +27,7 @@ export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe
   const { subject, endpoint, deadlineMs } = kept;
   const closing = new AbortController();
   let connection: C | null = null;
+  let hasAnswered = false;
 
   return {
     async ask() {
@@ -41,11 +42,14 @@ export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe
         }
         connection ??= kept.open(endpoint);
         used = connection;
-        return await withinDeadline(kept.ask(used), deadlineMs, subject, closing.signal);
+        const answer = await withinDeadline(kept.ask(used), deadlineMs, subject, closing.signal);
+        hasAnswered = true;
+        return answer;
       } catch (error) {
         used?.close();
         if (connection === used) connection = null;
-        const known = error instanceof StackError ? error : (kept.explain?.(error) ?? socketFailure(subject, error));
+        const plain = error instanceof StackError ? error : (kept.explain?.(error) ?? socketFailure(subject, error));
+        const known = endpoint?.ssl?.isTlsAssumed && !hasAnswered ? withoutTlsFailure(subject, plain) : plain;
         throw new StackError(known.kind, known.message, {
           cause: known.cause,
           tookMs: Math.round(performance.now() - startedAt),

@@ -52,10 +52,20 @@ export function socketFailure(subject: string, error: unknown): StackError {
   if (rejected !== null) return rejected;
   const kind = kindOfCode[codeOf(error)] ?? (isTls(error) ? 'garbage' : 'internal');
   const detail = kind === 'internal' || kind === 'unreachable' ? messageOf(error) : '';
-  return failure(kind, subject, error, /wrong version number/.test(messageOf(error)) ? notTls : detail);
+  return failure(kind, subject, error, detail);
 }
 
-const notTls = 'not TLS; turn on TLS at the server, or set "tls: false" for it and leave out --sslmode';
+/**
+ * A failure at a port where TLS is only assumed. A plaintext server answers a handshake with garbage or hangs up, which does
+ * not mean that it is down; Redis stays silent.
+ */
+export function withoutTlsFailure(subject: string, error: StackError): StackError {
+  const hint = 'if it has no TLS, turn that on, or set "tls: false" for it and leave out --sslmode';
+  if (error.kind === 'timeout') return new StackError('timeout', `${error.message}; ${hint}`, { cause: error.cause });
+  if (!/wrong version number|packet length too long|before secure TLS/.test(messageOf(error.cause))) return error;
+  return new StackError('precondition', `the TLS handshake with ${subject} failed; ${hint}`);
+}
+
 /** The code of the error that a PostgreSQL server without TLS causes where sslmode requires it. */
 export const tlsNotOffered = 'TLS_NOT_OFFERED';
 

@@ -146,6 +146,20 @@ test.each(['gRPC', 'its gateway'])('etcd over %s', async (protocol) => {
   expect(await hasSeenLogin()).toBe(true);
 });
 
+test('an etcd without TLS is not asked in plaintext, and is not reported as down', async () => {
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const listen = [
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    '--listen-peer-urls=http://127.0.0.1:0',
+  ];
+  await start(['etcd', ...listen, '--data-dir=etcd-plain'], /serving (insecure )?client/);
+  expect(JSON.parse(await status(`etcd: ["${url}"]`, ['--sslmode', 'verify-ca']))).toMatchObject({
+    verdict: { level: 'unknown' },
+    etcd: { members: [{ error: expect.stringMatching(/TLS handshake.*tls: false/) }] },
+  });
+});
+
 test('HAProxy', async () => {
   const port = await freePort();
   const both = write('both.pem', `${own['node.pem']}${own['node.key']}`);

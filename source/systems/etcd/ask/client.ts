@@ -5,7 +5,7 @@ import type { EtcdClaim, EtcdPeer } from '../../../base/usage.ts';
 import type { Access, Endpoint } from '../../../engine/types.ts';
 import { type Connection, keepConnection, subjectOf } from '../../kit/connection.ts';
 import { orNull } from '../../kit/deadline.ts';
-import { failure, messageOf, tlsFailure, withoutPassword } from '../../kit/failures.ts';
+import { codeOf, failure, messageOf, socketFailure, withoutPassword } from '../../kit/failures.ts';
 import type { Probe } from '../../kit/probe.ts';
 import { parseRoster, parseStatus, rosterEveryMs } from './answers.ts';
 import { type HeldChannel, knock, openChannel } from './channel.ts';
@@ -29,7 +29,8 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
       // Later than ours, which closes the connection and leaves out time in which this process stood still; for the server.
       const deadline = Date.now() + 4 * deadlineMs;
       const fail = (error: unknown): never => {
-        throw tlsFailure(subject, connection.handshakeError()) ?? error;
+        const cause = connection.handshakeError();
+        throw codeOf(cause) === '' ? error : socketFailure(subject, cause);
       };
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
