@@ -216,6 +216,32 @@ export const machineAilments: readonly AilmentCase[] = [
     'db',
     /PostgreSQL of db .* password/,
   ),
+  one(
+    'machine.listed-member',
+    'a member without a container refuses the connection',
+    {
+      ...healthyMachine,
+      seen: seenOf({
+        ...healthySnapshot(),
+        redis: (healthySnapshot().redis ?? []).slice(0, 1).map((member) => ({
+          ...member,
+          name: 'far',
+          container: '',
+          aliases: [],
+          reading: {
+            status: 'failed',
+            value: null,
+            at: null,
+            tookMs: null,
+            problem: { kind: 'refused', message: 'connection refused', cause: null, tookMs: 1 },
+          },
+        })),
+      }),
+    },
+    'bad',
+    'far',
+    /cannot be queried/,
+  ),
   one('machine.clock', 'the engine lags', onEngine({ skewMs: -4_200 }), 'warning', null, /^it is 4 s behind$/),
   one('machine.clock', 'the machine has slept', onEngine({ skewMs: -5_400_000 }), 'bad', null, /^it is 1h behind$/),
   one(

@@ -3,6 +3,7 @@ import type { Problem } from '../../source/base/errors.ts';
 import { checks } from '../../source/doctor/checks.ts';
 import { containerChecks } from '../../source/doctor/checks-containers.ts';
 import { machineChecks } from '../../source/doctor/checks-machine.ts';
+import { tlsCheck } from '../../source/doctor/checks-tls.ts';
 import { diagnose } from '../../source/doctor/doctor.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import { toDetails } from '../../source/engine/details.ts';
@@ -30,7 +31,7 @@ for (const { check, when, facts, found } of machineAilments) {
 }
 
 test('every check on machine and containers is shown to find something, and only where it is wrong', () => {
-  const own = [...machineChecks, ...containerChecks].map(({ id }) => id);
+  const own = [...machineChecks, tlsCheck, ...containerChecks].map(({ id }) => id);
   expect(new Set(machineAilments.map(({ check }) => check))).toEqual(new Set(own));
 });
 

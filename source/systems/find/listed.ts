@@ -1,6 +1,5 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { StackError } from '../../base/errors.ts';
 import { hostOf } from '../../base/members.ts';
 import { byName, type Member, type System as Name } from '../../base/topology.ts';
 import type { ProjectFile, SaidSystem, Settings, SslSettings } from '../../engine/project-file.ts';
@@ -16,7 +15,6 @@ import { usesTls, withPolicy } from './ssl-policy.ts';
 
 /** The stack that a file of members describes. Names are looked up, since members speak of each other by address. @throws StackError `usage` */
 export async function listedStack({ stack, systems: listed, ssl }: ProjectFile): Promise<Discovered> {
-  checkSystems(Object.keys(listed), stack);
   const found = await Promise.all(
     systemNames.flatMap((system) =>
       (listed[system]?.members ?? []).map((one) => wayOf(system, one, listed[system]?.settings ?? {}, ssl)),
@@ -45,13 +43,6 @@ const localhost = ['127.0.0.1', 'localhost', '::1'];
 function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly string[] {
   const own = aliases.filter((alias) => isLoopback(alias) && alias === hostOf(alias));
   return isOneHost || own.some((alias) => localhost.includes(alias)) ? [...own, ...localhost] : own;
-}
-
-/** @throws StackError `usage` */
-export function checkSystems(names: readonly string[], where: string): void {
-  const unknown = names.find((name) => !(systemNames as readonly string[]).includes(name));
-  if (unknown === undefined) return;
-  throw new StackError('usage', `${where}: "${unknown}" is none of ${systemNames.join(', ')}`);
 }
 
 async function wayOf(
