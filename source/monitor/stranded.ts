@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import type { Told } from '../base/events.ts';
-import { type System as Name, serviceAt } from '../base/topology.ts';
+import { displayName } from '../base/replicas.ts';
+import type { System as Name } from '../base/topology.ts';
+import { withReplicaNames } from '../engine/replicas.ts';
 import type { Access, Discovered } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
@@ -186,12 +188,10 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
       const { details = [], discovered } = look();
       // What comes from a member or through a proxy is better known as it calls itself.
       const members = new Set(discovered?.topology.members.map(({ container }) => container));
-      const clients = details
+      const clients = withReplicaNames(details)
         .filter(({ container }) => container.project === discovered?.topology.stack && !members.has(container.name))
         .flatMap(({ container, networks }) =>
-          networks.flatMap(({ address }) =>
-            address === null ? [] : [[address, serviceAt(container) ?? container.name]],
-          ),
+          networks.flatMap(({ address }) => (address === null ? [] : [[address, displayName(container)]])),
         );
       return {
         ...(held.length === 0 ? {} : { stranded: held }),
