@@ -44,7 +44,8 @@ export async function readFacts(means: FactsMeans): Promise<DoctorFacts> {
     const lastLines = { ...read.lastLines, ...more };
     return { ...read, lastLines, unread: [...read.unread, ...unread.said()], seen: sight, machine };
   } catch (error) {
-    if (!(error instanceof StackError)) throw error;
+    // `usage` is a mistake in the project file, which says nothing about the engine.
+    if (!(error instanceof StackError) || error.kind === 'usage') throw error;
     return await without(error); // it has stopped answering
   } finally {
     opened.close();

@@ -19,7 +19,7 @@ export async function readEnvFile(path: string, given: Variables): Promise<Recor
 
 /** The entries whose names start with `prefix`, from a file that may belong to another program and follow other rules. */
 export async function readEnvEntries(path: string, given: Variables, prefix: string): Promise<readonly EnvEntry[]> {
-  const text = decode(await readBytes(path));
+  const text = decode(await readBytes(path)).replace(/\r\n?/g, '\n');
   return text.includes(prefix) ? [...envEntries(text, given)].filter(({ name }) => name.startsWith(prefix)) : [];
 }
 

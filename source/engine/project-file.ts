@@ -70,7 +70,8 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
       : {}),
     ...(settings.postgres === undefined ? {} : { postgres: withPaths(settings.postgres) }),
   });
-  const { hosts = [], sslmode, sslrootcert } = file;
+  const { sslmode, sslrootcert } = file;
+  const hosts = (file.hosts ?? []).filter((host) => host !== ''); // from an empty variable
   const systems = (Object.keys(systemSchemas) as System[]).flatMap((name) => {
     const system = file[name];
     if (system === undefined) return [];
@@ -106,7 +107,7 @@ export const mergeProjectFiles = (base: ProjectFile, over: ProjectFile): Project
 
 /** A setting without a value counts as absent. Members and services are names, not settings, and need a value. */
 function withoutBlanks(value: unknown, path: Path): unknown {
-  if (!isMapping(value) || path[0] === 'app' || path.at(-1) === 'members') return value;
+  if (!isMapping(value) || path[0] === 'app' || (path[0] !== 'services' && path[1] === 'members')) return value;
   const isOptional = (key: string): boolean =>
     path.length === 0 ? key in projectSchema.shape : path.length > 1 || path[0] !== 'services';
   return Object.fromEntries(

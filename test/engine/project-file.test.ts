@@ -54,6 +54,7 @@ test.each([
   ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 2, /\{ is not closed/],
   ['stack: a\nredis: [a, b\n\napp: http://a', 2, /\[ is not closed/],
   ['stack: "a\nredis: [a]\napp: http://a', 1, /" is not closed/],
+  ['```yaml\nstack: a\n```', 1, /Markdown/],
   ['stack: a\n---\nstack: b', 2, /second YAML document/],
   [`stack: ${'['.repeat(50_000)}`, 1, /nested too deeply/],
   [`stack:\n${'- '.repeat(5_000)}a`, 2, /nested too deeply/],
@@ -154,4 +155,8 @@ services: { cache: { sslmode: require } }`);
   });
   expect(file.services.cache?.settings).toEqual({ sslmode: 'require' });
   expect(() => parse('sslmode: verify')).toThrow(/verify-full/);
+});
+
+test('a setting without a value is absent, also in a service that is called members', () => {
+  expect(parse('services:\n  members:\n    port:\n    user: a').services.members?.settings).toEqual({ user: 'a' });
 });

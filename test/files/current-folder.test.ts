@@ -89,6 +89,7 @@ describe('.env in the current directory', () => {
   test("gives the shipped stack's settings and nothing of an application", async () => {
     const text = 'COMPOSE_PROJECT_NAME=shop\nnot a variable\nPG=15432\nA="open\nexport PAWS_POSTGRES1_PORT=$PG\n';
     expect(await read(text)).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
+    expect(await read(`${text}PAWS_PROJECT=`.replaceAll('\n', '\r'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
     expect(await read(Buffer.from(`\uFEFF${text}`, 'utf16le'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
     expect(warnings).toEqual([]);
   });

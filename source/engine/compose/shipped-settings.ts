@@ -23,7 +23,7 @@ export async function readShippedSettings(folder: string, env: Variables): Promi
   const known = await settingNames();
   const settings = entries.flatMap((entry) => {
     const { name, line } = entry;
-    if ('value' in entry && known.includes(name)) return [[name, entry.value]];
+    if ('value' in entry && known.includes(name)) return entry.value === '' ? [] : [[name, entry.value]];
     warnOnce(
       `${path}, line ${line}: ${name} is ignored: ${'problem' in entry ? entry.problem : whyUnknown(name, known)}`,
     );

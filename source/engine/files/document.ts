@@ -21,9 +21,9 @@ export type UserDocument = {
   fail(path: Path, problem: string): never;
 };
 
-const maxTokens = 100_000;
+const maxTokens = 50_000;
 /** Limits on what aliases may expand to. */
-const maxValues = 100_000;
+const maxValues = 50_000;
 const maxCharacters = 4 * 2 ** 20;
 
 export const isMapping = (value: unknown): value is Mapping =>
@@ -156,6 +156,7 @@ const syntaxProblems: Partial<Record<YAMLError['code'], string>> = {
 function explainSyntaxError(error: YAMLError, root: Node | null, text: string): [offset: number, problem: string] {
   let [offset] = error.pos;
   let problem = syntaxProblems[error.code] ?? 'unexpected text; a value with special characters must be quoted';
+  if (text.startsWith('```', offset)) problem = 'remove the lines with ```, which are Markdown';
   const closers: Readonly<Record<string, string>> = { '{': '}', '[': ']', '"': '"', "'": "'" };
   visit(root, {
     Value(_, node) {

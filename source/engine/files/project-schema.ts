@@ -104,7 +104,7 @@ const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://
 export const projectSchema = z
   .strictObject({
     stack: z.string().optional().describe('Name of the stack with --config (default: the name of this file).'),
-    hosts: oneOrMany(z.string(hostError).min(1, hostError)).optional().describe('Container engines, as for --host.'),
+    hosts: oneOrMany(z.string(hostError)).optional().describe('Container engines, as for --host.'),
     services: z.record(z.string(), service).optional().describe('Overrides auto-discovery, by service or container.'),
     app: appsSchema,
     notify: notifySchema.optional(),
