@@ -65,7 +65,7 @@ const settingsFrom = (mode: string | undefined, rootCert: string | undefined, na
 });
 
 /** The PEM text of a CA file; `system` stands for itself. @throws StackError `usage` */
-export async function readRootCert(path: string): Promise<string> {
+async function readRootCert(path: string): Promise<string> {
   if (path === 'system') return path;
   const text = await (await import('../../engine/text-file.ts')).readText(path).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;

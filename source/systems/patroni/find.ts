@@ -1,7 +1,6 @@
 import { type MemberConfig, textAt, textsAt } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import { portOf, wholeNumber } from '../find/ports.ts';
-import { patroniServerFiles, readPatroniConfig } from './find-files.ts';
 
 /** Patroni, also in Spilo, whose names are in its configure_spilo.py. */
 export const patroniFinding: Finding = {
@@ -14,7 +13,7 @@ export const patroniFinding: Finding = {
   ports: [8008, 5432],
 
   readsEnvironment: true,
-  file: readPatroniConfig,
+  file: async (given, read) => (await import('./find-files.ts')).readPatroniConfig(given, read),
   names: ({ env, file }) => [
     env.PATRONI_NAME ?? textAt(file, 'name'),
     hostOf(env.PATRONI_RESTAPI_CONNECT_ADDRESS ?? textAt(file, 'restapi', 'connect_address')),
@@ -62,7 +61,7 @@ export const patroniFinding: Finding = {
             : { cert: server('ssl_cert_file'), key: server('ssl_key_file') },
     };
   },
-  serverFiles: patroniServerFiles,
+  serverFiles: async (config, read) => (await import('./find-files.ts')).patroniServerFiles(config, read),
   door({ env, file }) {
     const password =
       env.PATRONI_RESTAPI_PASSWORD ?? textAt(file, 'restapi', 'authentication', 'password') ?? env.RESTAPI_PASSWORD;

@@ -105,7 +105,7 @@ test.each(['redis', 'sentinel'])('%s', async (system) => {
   const files = `tls-cert-file node.pem\ntls-key-file node.key\ntls-auth-clients no`;
   const config = write(`${system}.conf`, `bind 127.0.0.1\nport ${plain}\ntls-port ${port}\n${files}\n`);
   await start(['redis-server', config, ...(system === 'sentinel' ? ['--sentinel'] : [])], /Ready to|Sentinel ID/);
-  const failures = () => execFileSync('redis-cli', ['-p', String(plain), 'acl', 'log'], { encoding: 'utf8' });
+  const failures = () => execFileSync('/usr/bin/redis-cli', ['-p', String(plain), 'acl', 'log'], { encoding: 'utf8' });
   const members = `${system}: { members: ["rediss://127.0.0.1:${port}"], user: admin, password: wrong }`;
   await expectVerified(members, () => failures().includes('admin'));
 });
