@@ -1,9 +1,10 @@
 import { basename, dirname, resolve } from 'node:path';
 import type { App } from '../base/app.ts';
+import type { SslMode } from '../base/ssl-modes.ts';
 import type { System } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
 import { isMapping, type Path, parseUserDocument, type UserDocument } from './files/document.ts';
-import { projectSchema, type sslModes, systemSchemas } from './files/project-schema.ts';
+import { projectSchema, systemSchemas } from './files/project-schema.ts';
 import { findProblems, nameOf, validate } from './files/validate.ts';
 
 /**
@@ -27,7 +28,7 @@ export type ProjectFile = {
   readonly notify?: (kind: string) => unknown;
 };
 export type SslSettings = {
-  readonly sslmode?: (typeof sslModes)[number];
+  readonly sslmode?: SslMode;
   /** An absolute path, or `system` for the operating system's CAs, as in libpq. */
   readonly sslrootcert?: string;
 };

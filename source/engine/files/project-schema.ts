@@ -1,14 +1,12 @@
 import * as z from 'zod';
 import { hostOf } from '../../base/members.ts';
+import { sslModes } from '../../base/ssl-modes.ts';
 import type { System } from '../../base/topology.ts';
 import type { ReceiverKind } from '../../commands/flag-table.ts';
 import { appsSchema } from './app-schema.ts';
 import { mappingOr, oneOrMany } from './validate.ts';
 
 // Outside `app`, scalars arrive as the text that was typed, with variables already expanded.
-
-/** libpq's modes: https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION */
-export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 
 const portError = 'must be a port number from 1 to 65535';
 const port = z.preprocess(
