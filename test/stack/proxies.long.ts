@@ -136,6 +136,18 @@ test('a pool whose host stayed with the old leader', async () => {
   expect(await reasonLike(text)).toBe('degraded');
 }, 120_000);
 
+test('a switchover: the outage through either proxy is inside its prediction', async () => {
+  await healthy();
+  const run = await drilled('patroni-switchover');
+  expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
+  for (const system of ['haproxy', 'pgbouncer'] as const) {
+    const { outageMs, predicted } = resultOf(run.report, system);
+    expect(predicted.maxMs).toBeLessThanOrEqual(10_000);
+    expect(outageMs).toBeLessThanOrEqual(predicted.maxMs);
+  }
+  await okReport();
+}, 240_000);
+
 test('a killed leader: the outage as clients see it through either proxy, beside the database’s own', async () => {
   const doors = { haproxy: { host: '172.28.5.1', port: 5000 }, pgbouncer: { host: '172.28.5.2', port: 6432 } };
   const outsiders = await Promise.all(

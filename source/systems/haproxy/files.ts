@@ -23,8 +23,8 @@ function pathsIn(args: readonly string[]): readonly string[] {
 
 /** Of a folder, HAProxy loads the files that end in `.cfg` and are not hidden, in lexical order. */
 async function readPath(path: string, read: ReadFile): Promise<readonly (string | null)[]> {
-  const text = await read(path);
-  if (text) return [text];
-  const names = ((await read.list?.(path)) ?? []).filter((name) => /^[^.].*\.cfg$/.test(name));
-  return Promise.all(names.toSorted().map((name) => read(posix.join(path, name))));
+  // The engine answers a read of a folder with its first file, so only the listing tells the two apart.
+  const listed = path.endsWith('.cfg') ? [] : ((await read.list?.(path)) ?? []);
+  const names = listed.filter((name) => /^[^.].*\.cfg$/.test(name)).toSorted();
+  return Promise.all(names.length === 0 ? [read(path)] : names.map((name) => read(posix.join(path, name))));
 }

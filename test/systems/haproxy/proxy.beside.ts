@@ -17,9 +17,10 @@ beforeAll(async () => {
   return () => rm(state, { recursive: true, force: true });
 });
 
-const read = Object.assign((path: string) => readFile(path, 'utf8').catch(() => null), {
-  list: (path: string) => readdir(path).catch(() => []),
-});
+const list = (path: string) => readdir(path).catch(() => []);
+/** As the engine does it, which answers a read of a folder with its first file. */
+const readFirst = async (path: string) => readFile(join(path, (await list(path))[0] ?? ''), 'utf8').catch(() => null);
+const read = Object.assign(readFirst, { list });
 const poll = <T>(ask: () => T) => expect.poll(ask, { timeout: 15_000 });
 
 /** A stand-in for Patroni's REST API. */
