@@ -148,7 +148,10 @@ async function programOf({ flags, words, file, projectApps }: DrillOptions, seen
 }
 
 async function firstSight(watch: Watch, signal: AbortSignal): Promise<Seen> {
-  const seen = await watch.until(({ snapshot }) => isWatched(snapshot), readyMs, signal);
+  const isInvalid = ({ snapshot }: Seen): boolean => snapshot.engine.problem?.kind === 'usage';
+  const seen = await watch.until((now) => isWatched(now.snapshot) || isInvalid(now), readyMs, signal);
+  const problem = seen?.snapshot.engine.problem;
+  if (problem?.kind === 'usage') throw new StackError('usage', problem.message);
   if (seen === null)
     throw new StackError('no-engine', 'there is nothing to drill: no container of a known system was found');
   return seen;
