@@ -6,7 +6,7 @@ import type { Certificate, ContainerDetails, Engine } from '../../engine/types.t
 import { bare, commandsOf } from './command.ts';
 import { onceEachStart } from './each-start.ts';
 import type { CertificateFiles, Finding } from './finding.ts';
-import { readServers, type Servers } from './server-trust.ts';
+import type { Servers } from './server-trust.ts';
 
 /** How a member was configured, from everything that can be read from outside. Holds secrets. */
 export type MemberConfig = {
@@ -94,7 +94,8 @@ async function load(engine: Engine, details: ContainerDetails, finding: Finding)
   };
   // The shipped stack has no TLS, and each file costs the engine some 45 ms.
   const files = isShipped(details.labels) ? undefined : await finding.serverFiles?.(config, read);
-  const servers = files === undefined ? {} : { servers: await readServers(files, read) };
+  const servers =
+    files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServers(files, read) };
   return { ...config, ...listening, ...servers, ...(Object.keys(certificates).length > 0 ? { certificates } : {}) };
 }
 
