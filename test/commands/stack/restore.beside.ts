@@ -83,6 +83,14 @@ function startRestore(...args: readonly string[]) {
   };
 }
 
+const makeRoom = async (): Promise<void> => void (await stack.compose('exec', '-T', 'db', 'rm', '-f', '/tmp/filler'));
+
+async function fillDisk(freeKilobytes: number): Promise<void> {
+  onTestFinished(makeRoom);
+  const fill = `fallocate -l $(($(df --output=avail /tmp | tail -1) - ${freeKilobytes}))k /tmp/filler`;
+  await stack.compose('exec', '-T', 'db', 'sh', '-c', fill);
+}
+
 const temporary = `select datname as name from pg_database where datname like 'paws_top%'
   union select rolname from pg_roles where rolname like 'paws_top%'`;
 const leftovers = () => sql('observer', `select count(*)::int from (${temporary}) as names`);
@@ -196,12 +204,20 @@ test('Ctrl+C, or an error in the dump, leaves the old data open to clients', asy
   await (await connect('shop', 'app')).end();
 });
 
+test('a disk that fills up during the load stops the restore before it stops the server', async () => {
+  await makeOld();
+  const stalling = join(folder, 'stalling.sql');
+  writeFileSync(stalling, readFileSync(small, 'utf8').replace('CREATE INDEX', 'SELECT pg_sleep(60);\n$&'));
+  const restored = paws('restore', stalling, '--yes');
+  await until(running('SELECT pg_sleep'));
+  await fillDisk(50_000);
+  expect(await restored).toMatchObject({ code: 1, stderr: expect.stringContaining('disk space') });
+  await expectClean(oldState);
+});
+
 test('without room it needs consent, and an interrupted restore is reported until one completes', async () => {
   await makeOld();
-  const fill = 'fallocate -l $(($(df -Pk /tmp | tail -1 | tr -s " " | cut -d " " -f 4) - 230000))k /tmp/filler';
-  await stack.compose('exec', '-T', 'db', 'sh', '-c', fill);
-  const makeRoom = () => stack.compose('exec', '-T', 'db', 'rm', '-f', '/tmp/filler');
-  onTestFinished(async () => void (await makeRoom()));
+  await fillDisk(230_000);
   expect(await paws('restore', large, '--yes')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('--in-place'),
@@ -252,6 +268,7 @@ test('properties, odd names and function bodies survive, whatever holds on to th
   expect(await paws('backup', file)).toMatchObject({ code: 0 });
 
   await sql('shop', 'alter database shop reset all', 'create table later ()');
+  await sql('postgres', 'grant execute on function pg_read_binary_file(text) to rep');
   await sql('shop', 'begin', "prepare transaction 'pending'");
   expect(await paws('restore', file, '--yes')).toMatchObject({
     code: 1,
@@ -274,6 +291,9 @@ test('properties, odd names and function bodies survive, whatever holds on to th
   expect(await ended).toBe('57P01');
   expect(await sql('postgres', properties)).toEqual(before);
   expect(await sql(odd, 'select f() from pg_largeobject_metadata where oid = 4711')).toBe(body);
+  expect(await sql('postgres', "select has_function_privilege('rep', 'pg_read_binary_file(text)', 'execute')")).toBe(
+    true,
+  );
   expect(await sql('shop', "select to_regclass('later')")).toBeNull();
   expect(await sql('shop', 'select json_agg(subname) from pg_subscription')).toEqual(['feed']);
   expect(await sql('postgres', 'select timeline_id from pg_control_checkpoint()')).toBe(1);

@@ -73,6 +73,7 @@ export async function runPsql(
   if (signal?.aborted)
     throw signal.reason instanceof StackError ? signal.reason : new StackError('precondition', 'interrupted');
   if (stuck.signal.aborted) throw new StackError('timeout', `${who} made no progress for ${timeoutMs / 1_000} s`);
+  if (code !== null && code > 128) throw new StackError('closed', `${who} was killed (exit ${code})`);
   if (code === null || code === 0) throw new StackError('closed', `${who} ended early`, { cause: failure });
   const prefix = typeof script === 'string' || Buffer.isBuffer(script) ? '' : 'line $1: ';
   throw new StackError('rejected', `${who}: ${lastLine(psql.said()).replace(/^psql:\S*?:(\d+): /, prefix)}`);

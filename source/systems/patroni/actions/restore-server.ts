@@ -16,6 +16,8 @@ export type ServerFacts = {
   readonly databases: readonly string[];
   /** For `postgres` and `template1`: the options of CREATE DATABASE that give their encoding, locale and tablespace. */
   readonly createOptions: Readonly<Record<string, string>>;
+  /** GRANT statements for the system functions in `postgres`, which Patroni gives its rewind user only at bootstrap. */
+  readonly catalogGrants: readonly string[];
   readonly roles: readonly string[];
   /** Those that replication and Patroni live by: left exactly as they are. */
   readonly ownRoles: readonly string[];
@@ -47,6 +49,9 @@ const factsQuery = `select json_build_object(
         when 'b' then format('LOCALE_PROVIDER builtin BUILTIN_LOCALE %L', extra ->> 'datlocale') end,
       'ICU_RULES ' || quote_literal(extra ->> 'daticurules')))
     from pg_database, to_jsonb(pg_database) as extra where datname in ('postgres', 'template1')),
+  'catalogGrants', (select coalesce(json_agg(format('GRANT EXECUTE ON FUNCTION %s TO %I;', proc.oid::regprocedure, rolname)), '[]')
+    from pg_proc as proc, aclexplode(proacl) join pg_roles on pg_roles.oid = grantee
+    where pronamespace = 'pg_catalog'::regnamespace and proc.oid < 16384 and grantee <> proowner and rolname !~ '^pg_'),
   'roles', ${listOf('rolname', 'pg_roles')},
   'ownRoles', ${listOf('rolname', 'pg_roles where rolsuper or rolreplication')},
   'tablespaces', ${listOf('spcname', 'pg_tablespace')},

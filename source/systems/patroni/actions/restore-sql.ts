@@ -8,7 +8,7 @@ import type { ServerFacts } from './restore-server.ts';
 export type RestorePlan = {
   readonly runId: string;
   readonly dump: Pick<DumpFacts, 'databases' | 'globals'>;
-  readonly server: Pick<ServerFacts, 'createOptions' | 'roles' | 'ownRoles' | 'tablespaces'>;
+  readonly server: Pick<ServerFacts, 'createOptions' | 'catalogGrants' | 'roles' | 'ownRoles' | 'tablespaces'>;
   /** Swap empty databases in and fill them afterwards. */
   readonly inPlace: boolean;
 };
@@ -50,7 +50,11 @@ export function prepareScript(plan: RestorePlan): Buffer {
       database.create ?? asDumpText(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
     return `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${options.replace(/^ WITH /, ' ')}`;
   };
-  return script([...splitGlobals(plan).early, ...plan.dump.databases.map(create)]);
+  const postgres = plan.dump.databases.findIndex((database) => database.name === 'postgres');
+  const grants = postgres < 0 ? [] : [`\\connect ${staged(postgres)}`, ...plan.server.catalogGrants.map(asDumpText)];
+  const { early, late } = splitGlobals(plan);
+  // The rehearsal finds an error in the late statements before the load, not after it.
+  return script([...early, 'BEGIN;', ...late, 'ROLLBACK;', ...plan.dump.databases.map(create), ...grants]);
 }
 
 /**

@@ -34,6 +34,7 @@ const planFor = (text: string): RestorePlan => ({
   inPlace: false,
   server: {
     createOptions: {},
+    catalogGrants: [],
     roles: ['postgres', 'replicator', 'paws'],
     ownRoles: ['postgres', 'replicator'],
     tablespaces: ['pg_default'],
@@ -85,7 +86,11 @@ test('UTF-16, and a dump of a newer server, are refused', () => {
 });
 
 test('new roles come first; existing ones change in the swap, and keep their passwords', () => {
-  const linesOf = (script: Buffer) => script.toString().match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
+  const linesOf = (script: Buffer) =>
+    script
+      .toString()
+      .replace(/BEGIN;.*ROLLBACK;/s, '')
+      .match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
   expect(linesOf(prepareScript(planFor(aDump())))).toEqual([
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
