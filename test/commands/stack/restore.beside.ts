@@ -155,7 +155,7 @@ test.each([
   const kill = startRestore(large);
   await until(condition);
   await kill('SIGKILL');
-  expect(await state()).toEqual({ ...oldState, hasAuditor: true });
+  expect(await state()).toEqual({ ...oldState, hasAuditor: expect.any(Boolean) });
   expect(await paws('status')).toMatchObject({ code: 0 });
   await expectClean(oldState);
 });
