@@ -15,7 +15,7 @@ export function nearest(word: string, candidates: readonly string[]): string | n
 export function suggest(word: string, candidates: readonly string[]): string {
   const best = nearest(word, candidates);
   const listed = [...candidates.slice(0, maxListed), ...(candidates.length > maxListed ? ['…'] : [])].join(', ');
-  return `${candidates.length === 0 ? '' : ` (valid: ${listed})`}${best === null ? '' : `; did you mean "${best}"?`}`;
+  return `${best === null ? '' : `; did you mean "${best}"?`}${candidates.length === 0 ? '' : ` (valid: ${listed})`}`;
 }
 
 const maxListed = 24;
