@@ -152,6 +152,8 @@ export type PostgresClaim = {
     readonly bytes: number | null;
     readonly limitBytes: number | null;
   }[];
+  /** On a primary: the databases that an in-place restore has not filled yet. Absent where there are none. */
+  readonly partlyRestored?: readonly string[];
   /** A standby's receiver has heard nothing of its primary for so long; absent below some seconds. */
   readonly unheardMs?: number;
   readonly sizeBytes: number | null;

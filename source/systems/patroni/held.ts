@@ -9,7 +9,7 @@ export type HeldUp = { readonly text: string; readonly mend?: string };
  * `others`: slots that are no member's, whose absence is told by itself. `containers`: their names by address.
  */
 export function heldUp(
-  { held, connections, maxConnections, slots = [] }: PostgresClaim,
+  { held, connections, maxConnections, slots = [], partlyRestored }: PostgresClaim,
   others: readonly string[],
   containers: Readonly<Record<string, string>> = {},
 ): readonly HeldUp[] {
@@ -24,6 +24,14 @@ export function heldUp(
     ? `takes no new clients: its ${maxConnections} connections are used, or kept for superusers`
     : `is running out of connections: ${connections} of ${crowded?.of} are used`;
   return [
+    ...(partlyRestored === undefined
+      ? []
+      : [
+          {
+            text: `has incomplete data in ${list(partlyRestored.map(plain))}: an in-place restore has not completed`,
+            mend: 'Unless the restore is still running, run it again: paws-top restore FILE',
+          },
+        ]),
     ...(locks === undefined ? [] : [{ text: lockedText(locks, who), mend: ending(locks.by) }]),
     ...(full || crowded
       ? [

@@ -230,6 +230,12 @@ test('without room it needs consent, and an interrupted restore is reported unti
   await expect(connect('shop', 'app')).rejects.toMatchObject({ code: '53300' });
   expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
   expect(await paws('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('in-place restore') });
+  // The server remembers it too, for another machine and for a stack that was taken down meanwhile.
+  const elsewhere = { env: { XDG_STATE_HOME: join(folder, 'elsewhere') } };
+  for (const command of ['status', 'doctor']) {
+    const result = await runCli([command, '--json', '--project', project], elsewhere);
+    expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('incomplete data in postgres and shop') });
+  }
 
   await makeRoom();
   expect(await paws('restore', small, '--yes', '--in-place')).toMatchObject({ code: 0 });

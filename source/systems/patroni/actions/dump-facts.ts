@@ -133,4 +133,4 @@ export function readDump() {
 }
 
 /** These exist on every server. */
-export const standing: readonly string[] = ['postgres', 'template1'];
+const standing: readonly string[] = ['postgres', 'template1'];

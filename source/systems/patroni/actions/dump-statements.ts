@@ -5,7 +5,7 @@ import { invalidDump } from './dump-lines.ts';
 const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s";]{1,200}`;
 
 /** The name that an identifier in a dump stands for. */
-export function nameOf(word: string): string {
+function nameOf(word: string): string {
   const text = Buffer.from(word, 'latin1').toString('utf8');
   return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
 }

@@ -1,13 +1,11 @@
 import { randomBytes } from 'node:crypto';
 
+export const newRunId = (): string => randomBytes(4).toString('hex');
+
 /**
  * The names of what one restore creates on the server. A database with such a name never holds live data: before the swap it is
  * a partial copy, after the swap it is the replaced one. Dropping all of them is therefore safe at any moment.
  */
-export type RestoreNames = ReturnType<typeof restoreNames>;
-
-export const newRunId = (): string => randomBytes(4).toString('hex');
-
 export function restoreNames(runId: string) {
   const run = `paws_top_restore_${runId}`;
   return {

@@ -10,6 +10,7 @@ import {
   textOf,
   textOrNull,
 } from '../../kit/fields.ts';
+import { incompleteSetting } from '../actions/restore-names.ts';
 
 /** The row as pg gives it: float8 and int4 are numbers, json is parsed. */
 export type PostgresRow = {
@@ -34,6 +35,7 @@ export type PostgresRow = {
   readonly synchronous_commit: string;
   readonly replication: unknown;
   readonly slots: unknown;
+  readonly partly_restored?: unknown;
 };
 
 /** A transaction that has written, or keeps a snapshot. A dump and a vacuum take as long as they must. */
@@ -59,6 +61,9 @@ select pg_is_in_recovery() as in_recovery,
         pg_wal_lsn_diff(case when pg_is_in_recovery() then null else pg_current_wal_lsn() end, restart_lsn) as held
       from pg_replication_slots as slot where not active) as slot
     where lost or held > coalesce(most / 2, pg_size_bytes(current_setting('max_wal_size')))) as slots,
+  (select json_agg(datname order by datname) from pg_db_role_setting join pg_database as db on db.oid = setdatabase
+    where setconfig::text like '%${incompleteSetting}=%' and datname !~ '^(template1$|paws_top_restore_)'
+      and not pg_is_in_recovery()) as partly_restored,
   current_setting('max_connections')::int as max_connections,
   current_setting('synchronous_standby_names') as synchronous_standby_names,
   current_setting('synchronous_commit') as synchronous_commit,
@@ -111,6 +116,7 @@ export function parsePostgres(
       synchronousCommit: textOf(given.synchronous_commit),
       ...(numberOf(given.unheard_ms) > unheardMs ? { unheardMs: Math.round(numberOf(given.unheard_ms)) } : {}),
       ...(isFilled(given.slots) ? { slots: given.slots.filter(isFields).map(parseSlot) } : {}),
+      ...(isFilled(given.partly_restored) ? { partlyRestored: given.partly_restored.map(textOf) } : {}),
       replication: listOf(given.replication)
         .filter(isFields)
         .map((stream) => ({
