@@ -35,11 +35,10 @@ export const systemOf = (member: string, seen: Seen): string | null =>
   Object.keys(systems).find((system) => membersOf(seen.snapshot, system).some((one) => isCalled(one, member, seen))) ??
   null;
 
-/** A replica of a scaled service also answers to its container's name, which existing drill files use. */
+/** A member of a scaled service also answers to its replica name, `cache-2`. */
 const isCalled = (member: Pick<Member, 'name' | 'container'>, wanted: string, { snapshot }: Seen): boolean =>
   member.name === wanted ||
-  (member.container === wanted &&
-    snapshot.containers.some(({ name, replica }) => name === wanted && replica === member.name));
+  snapshot.containers.some(({ name, replica }) => name === member.container && replica === wanted);
 
 function named(system: string, names: readonly string[], { snapshot }: Seen): readonly Target[] {
   return names.flatMap((name) => {

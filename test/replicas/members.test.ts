@@ -20,13 +20,15 @@ function scaled(): Snapshot {
     containers: snapshot.containers.map((one) =>
       one.role === 'redis' ? { ...one, service: 'cache', replica: rename(one.service ?? '') } : one,
     ),
-    redis: snapshot.redis?.map((member) => ({ ...member, name: rename(member.name) })) ?? null,
+    redis: snapshot.redis?.map((member) => ({ ...member, name: member.container })) ?? null,
   };
 }
 
 test('a drill finds a scaled member by its name and by its container', () => {
   for (const member of ['cache-2', 'paws-redis2-1']) {
-    expect(targetsOf({ member }, seeing(scaled()))).toMatchObject([{ name: 'cache-2', container: 'paws-redis2-1' }]);
+    expect(targetsOf({ member }, seeing(scaled()))).toMatchObject([
+      { name: 'paws-redis2-1', container: 'paws-redis2-1' },
+    ]);
   }
 });
 
@@ -37,7 +39,7 @@ test('a master that is only renamed is no failover', () => {
 
 test('recreating one replica names the others that Compose recreates with it, and Enter cancels', async () => {
   const { means, running } = fakeMeans(scaled());
-  const target = { ...service('redis2'), name: 'cache-2', member: 'cache-2' };
+  const target = { ...service('redis2'), name: 'cache-2', member: 'paws-redis2-1' };
   const preview = await recreateActions[0]?.preview({ ...running([target]), means });
   expect(preview?.effects.join()).toMatch(/cache-1 and cache-3 will be recreated/);
   expect(preview?.choices[0]?.id).toBe('leave');
@@ -53,7 +55,7 @@ test('connection strings for the network name each replica of a scaled etcd', as
   );
   const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'p' });
   expect(insideOf(access, { access, containers }, 2_379)).toEqual([
-    { name: 'etcd-1', host: 'p-etcd-1', port: 2_379 },
-    { name: 'etcd-2', host: 'p-etcd-2', port: 2_379 },
+    { name: 'p-etcd-1', host: 'p-etcd-1', port: 2_379 },
+    { name: 'p-etcd-2', host: 'p-etcd-2', port: 2_379 },
   ]);
 });

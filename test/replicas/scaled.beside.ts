@@ -95,7 +95,7 @@ test('scaling a member while it is watched renames it, and is no change of leade
 
   await scale(2);
   const report = await stack.told(({ containers }) => containers.length === 5);
-  expect(report.redis?.members.map(({ name }) => name)).toEqual(['cache-1', 'cache-2']);
+  expect(report.redis?.members.map(({ name }) => name)).toEqual([`${project}-cache-1`, `${project}-cache-2`]);
   await expect.poll(logs, patiently).toMatch(/\bcache-2 .*Ready to accept/);
   await expect.poll(events, patiently).toMatch(/cache-2 (appeared|started)/);
 

@@ -60,7 +60,9 @@ export async function discover(
   const networkOf = networksOf(details);
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
-      const alone = displayName({ ...details.container, ...replicaOf(details.container) });
+      // Member names are JSON values and metric labels, and those of a scaled service have always been the containers'.
+      const isScaled = replicaOf(details.container).replica !== undefined;
+      const alone = isScaled ? details.container.name : displayName(details.container);
       const called = role === main ? alone : `${alone}-${role}`;
       const reached = await reach(engine, networkOf(details), {
         system: role,

@@ -268,8 +268,8 @@ test('a scaled service is told apart by container, and the shared name is nobody
   );
   const { members } = await stackOf(scaled);
   expect(members.map(({ name, aliases }) => [name, aliases])).toEqual([
-    ['cache-1', ['p-cache-1', 'h1']],
-    ['cache-2', ['p-cache-2', 'h2']],
+    ['p-cache-1', ['p-cache-1', 'h1']],
+    ['p-cache-2', ['p-cache-2', 'h2']],
   ]);
 });
 
