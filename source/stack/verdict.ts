@@ -41,7 +41,8 @@ function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
   const { engine } = snapshot;
   const message = engine.problem === null ? null : plain(engine.problem.message);
   if (engine.state === 'connected') {
-    const text = `the containers cannot be surveyed: ${message}`;
+    // A mistake in the user's file is the whole reason.
+    const text = engine.problem?.kind === 'usage' ? `${message}` : `the containers cannot be surveyed: ${message}`;
     return message === null ? null : because('engine', 'unknown', null, text);
   }
   if (engine.version === null && !watched)

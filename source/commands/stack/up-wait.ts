@@ -17,6 +17,9 @@ export type Ready = () => Promise<{ readonly done: boolean; readonly lines: read
 /** Good means that the monitor's verdict is ok: leaders elected, replicas streaming, Sentinels agreeing. */
 export async function readiness(monitor: Monitor): ReturnType<Ready> {
   monitor.start();
+  const problem = monitor.store.get()?.snapshot.engine.problem;
+  // Waiting does not correct a mistake in the user's file.
+  if (problem?.kind === 'usage') throw new StackError('usage', problem.message);
   const report = monitor.store.get()?.report;
   if (report === undefined) return { done: false, lines: [] };
   return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };

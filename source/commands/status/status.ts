@@ -54,10 +54,12 @@ const againMs = 900;
 async function untilOk(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
+  // Waiting does not correct a mistake in the user's file.
+  const isMisconfigured = (): boolean => monitor.store.get()?.snapshot.engine.problem?.kind === 'usage';
   const waitForOk = (timeoutMs: number): Promise<void> =>
     new Promise((resolve) => {
       const timer = setTimeout(finish, timeoutMs);
-      const unsubscribe = monitor.store.subscribe(() => isOk() && finish());
+      const unsubscribe = monitor.store.subscribe(() => (isOk() || isMisconfigured()) && finish());
       function finish(): void {
         clearTimeout(timer);
         unsubscribe();
