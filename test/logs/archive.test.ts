@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { openArchive, readArchived } from '../../source/logs/archive/archive-read.ts';
@@ -256,3 +256,20 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
     expect(await readBack(dir)).toEqual([numbered(0)]);
   },
 );
+
+test('a file without line ends is given up at the limit', async () => {
+  const dir = directory();
+  writeFileSync(join(dir, 'zeros.gz'), gzipSync(Buffer.alloc(2 ** 25)));
+  const said: string[] = [];
+  await readArchived({
+    dir,
+    files: [{ name: 'zeros.gz', service: 'web', startedAt: 0, copy: 0 }],
+    since: null,
+    tail: null,
+    line: () => expect.fail('there is no line'),
+    ready: async () => {},
+    say: (text) => said.push(text),
+    signal: new AbortController().signal,
+  });
+  expect(said).toEqual([expect.stringContaining('8 MiB')]);
+});

@@ -129,6 +129,9 @@ export async function readArchived(options: ReadOptions): Promise<void> {
   }
 }
 
+/** Far above the longest line that is ever written. */
+const maxLineBytes = 8 * 2 ** 20;
+
 /**
  * Lines of a compressed file, without their ends, until the callback returns false. A file that was being written when its
  * writer was killed just ends; a last line without its end is none. Resolves with what is wrong with the file, or null.
@@ -152,6 +155,7 @@ async function readLines(
         start = end + 1;
       }
       carry = carry.length === 0 ? chunk.subarray(start) : Buffer.concat([carry, chunk.subarray(start)]);
+      if (carry.length > maxLineBytes) return `a line is longer than ${maxLineBytes / 2 ** 20} MiB`;
       await ready();
     }
     return null;
