@@ -3,8 +3,8 @@ import type { Check } from '../systems/kit/check.ts';
 
 export const journalChecks: readonly Check[] = [
   {
-    id: 'containers.unhealed',
-    area: 'containers',
+    id: 'machine.unhealed',
+    area: 'machine',
     what: 'every fault and temporary change is undone',
     why: 'A drill or an action ended without confirming its undo, so the stack may still be affected.',
     mend: 'paws-top heal',

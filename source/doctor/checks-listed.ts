@@ -1,14 +1,6 @@
 import { plain } from '../base/format.ts';
-import type { Probed } from '../stack/snapshot.ts';
-import { systemNames } from '../systems/by-system.ts';
 import type { Check } from '../systems/kit/check.ts';
-import type { DoctorFacts } from './facts-types.ts';
-
-/** Members that a project file lists by address, without a container. */
-export const listedMembers = ({ seen }: DoctorFacts): readonly Probed<unknown>[] =>
-  systemNames
-    .flatMap<Probed<unknown>>((system) => seen?.snapshot[system] ?? [])
-    .filter(({ container }) => container === '');
+import { listedMembers } from './doctor.ts';
 
 /** For other members, the checks on containers report that they are down. */
 export const listedMemberCheck: Check = {

@@ -1,7 +1,8 @@
 import { toProblem } from '../base/errors.ts';
 import { isShipped } from '../engine/compose/shipped.ts';
+import type { Probed } from '../stack/snapshot.ts';
+import { systemNames } from '../systems/by-system.ts';
 import type { Check, Diagnosis, Doctor, Finding } from '../systems/kit/check.ts';
-import { listedMembers } from './checks-listed.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** What is wrong by these facts, worst first. Pure. */
@@ -29,6 +30,12 @@ export function diagnose(
 function isThere(area: Exclude<Check['area'], 'machine'>, { seen, containers }: DoctorFacts): boolean {
   return area === 'containers' ? containers.length > 0 : seen === null || seen.snapshot[area] != null;
 }
+
+/** Members that a project file lists by address, without a container. */
+export const listedMembers = ({ seen }: DoctorFacts): readonly Probed<unknown>[] =>
+  systemNames
+    .flatMap<Probed<unknown>>((system) => seen?.snapshot[system] ?? [])
+    .filter(({ container }) => container === '');
 
 /** Members that a file lists by address are a stack too, without containers. */
 const hasStack = (facts: DoctorFacts): boolean => facts.containers.length > 0 || listedMembers(facts).length > 0;

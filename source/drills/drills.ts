@@ -2,7 +2,6 @@ import type { App } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { createStore } from '../monitor/store.ts';
 import type { DrillPlan, DrillProgress, Drills, JournalEntry, Seen } from '../systems/kit/drills/types.ts';
-import { nameOf } from './app/app.ts';
 import type { Drilling } from './drilling.ts';
 
 /** Everything drills load: planning, and what a drill takes. */
@@ -28,6 +27,7 @@ export function createDrills(options: {
   let opening: Promise<Means> | null = null;
   let left = options.left;
   let apps: readonly App[] = [];
+  let appNames: readonly string[] = [];
   const progress = createStore<DrillProgress>();
   let running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | null = null;
 
@@ -55,10 +55,12 @@ export function createDrills(options: {
     async refresh() {
       const opened = await open();
       await look(opened);
-      apps = await opened.apps();
+      const [found, { nameOf }] = await Promise.all([opened.apps(), import('./app/app.ts')]);
+      apps = found;
+      appNames = found.map(nameOf);
     },
     progress,
-    asks: () => apps.map(nameOf),
+    asks: () => appNames,
     start(plan) {
       if (running !== null)
         throw new StackError('precondition', `${progress.get()?.plan.drill.id ?? 'a drill'} still runs`);

@@ -71,7 +71,7 @@ const judged = (facts: Parameters<Parameters<typeof altered>[0]>[0]) => {
 };
 
 export const cases: readonly Case[] = [
-  one('containers.unhealed', 'an undo failed', ['bad', null, /partition: redis1/], (facts) => {
+  one('machine.unhealed', 'an undo failed', ['bad', null, /partition: redis1/], (facts) => {
     Object.assign(facts.seen?.snapshot ?? {}, {
       unhealed: [{ what: 'partition: redis1', since: 0, error: 'no iptables' }],
     });

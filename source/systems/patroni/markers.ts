@@ -64,8 +64,6 @@ export async function isWritable(client: PostgresClient): Promise<boolean> {
   return row?.writable === true;
 }
 
-export type Markers = ReturnType<typeof markersOn>;
-
 /** Marker operations on one connection, one at a time. Marker texts are printable ASCII without backslashes. */
 export function markersOn(client: PostgresClient) {
   let warning: string | null = null;
