@@ -220,7 +220,7 @@ export const commands: Readonly<Record<string, Command>> = {
     flags: [],
     does: 'write down what was found, to put it right where it is wrong',
     more: [
-      'In .paws-top.yaml beside the compose file: which service is what, its port and password, members without a container. What stands there counts before what is found.',
+      'Writes .paws-top.yaml beside the compose file, or into the current directory for the shipped stack. It lists services with their ports and passwords, and members without a container. Its settings override auto-discovery.',
     ],
     exits: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top init'],
