@@ -18,6 +18,9 @@ test.each([
   ["alter role app password 'cut o", "alter role app password '…'"],
   ['alter role app password "hush"', 'alter role app password …'],
   ['alter role app password hush', 'alter role app password …'],
+  ['alter role app password my-hush', 'alter role app password ………'],
+  ["alter role app password 'it's hush'", "alter role app password '…'… …'…'"],
+  ["create user app identified by 'hush'", "create user app identified by '…'"],
   ['update users set password = hush', 'update users set password = …'],
   ['update cards set pin = 123456 limit 100', 'update cards set pin = … limit 100'],
   ["create subscription s connection 'host=a password=hush'", "create subscription s connection '…'"],
@@ -41,6 +44,11 @@ test.each([
 ])('a statement without possible secrets is unchanged: %s', (sql) => {
   expect(redactSql(sql)).toBe(sql);
 });
+
+test.each(['passhash', 'pwhash', 'userpw', 'pswd', 'creds', 'privkey', 'mfa_seed', 'session_id', 'recoveryCode'])(
+  'the value of %s is hidden',
+  (name) => expect(redactSql(`update users set ${name} = 'hush'`)).not.toContain('hush'),
+);
 
 test('a truncated statement loses its strings, because the rest may name a secret', () => {
   expect(redactSql("select 'hush' as pa", true)).toBe("select '…' as pa");
@@ -122,6 +130,7 @@ test.each([
   ['config set masterauth hush', 'config set masterauth …'],
   ['config set primaryauth hush', 'config set primaryauth …'],
   ['setex user:7:password 60 hush', 'setex user:7:password … …'],
+  ['setex session:hush 60 hush', 'setex session:… … …'],
   ['set api_key hush', 'set api_key …'],
   ['get reset:token:hush', 'get reset:token:…'],
   ['set user:7 {"pin":"hush"}', 'set user:7 …'],
@@ -144,6 +153,7 @@ test.each([
 test.each([
   ["[71] STATEMENT:  alter role app password 'hush'", "[71] STATEMENT:  alter role app password '…'"],
   ["[71] DETAIL:  parameters: $1 = 'hush'", "[71] DETAIL:  parameters: $1 = '…'"],
+  ["DETAIL:  Failed process was running: select f('hush')", "DETAIL:  Failed process was running: select f('…')"],
   ["  login PASSWORD 'hush';", "  login PASSWORD '…';"],
   ['FATAL:  password authentication failed for user "app"', 'FATAL:  password authentication failed for user "app"'],
 ])('log: %s', (line, shown) => {

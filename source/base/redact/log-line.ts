@@ -2,7 +2,7 @@ import { redactSql } from './sql.ts';
 
 /** PostgreSQL's labels for logged SQL, and a password clause on a later line of such a statement. */
 const sqlStart =
-  /\b(?:STATEMENT|QUERY|statement|[Pp]arameters|execute \S{1,70}): |\b(?=(?:password|PASSWORD) +(?:[Ee]?'|\$\w{0,63}\$))/;
+  /\b(?:STATEMENT|QUERY|statement|[Pp]arameters|execute \S{1,70}|was running|Process \d{1,10}): |\b(?=(?:password|PASSWORD) +(?:[Ee]?'|\$\w{0,63}\$))/;
 
 /** Redacts the SQL in a line of a server log. The statement may go on in the next line, so it counts as truncated. */
 export function redactLoggedSql(line: string): string {

@@ -7,7 +7,7 @@ import { type SqlToken, tokenizeSql } from './sql-tokens.ts';
 
 /** Keys, hashes, connection strings, URLs, shell commands, and Unicode escapes, which could spell any name. */
 const sqlHints =
-  /(?<![a-z])(?:key|hash|salt|md5|sha\d+|digest|hmac|scram|dblink|conninfo|connection|dsn|program)(?![a-z])|:\/\/|u&["']/i;
+  /(?<![a-z])(?:key|hash|salt|md5|sha\d+|digest|hmac|scram|dblink|conninfo|connection|dsn|program|identified)(?![a-z])|:\/\/|u&["']/i;
 const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(separateWords(text));
 
 /** Parentheses after any other name may hold the arguments of `login('ann', '…')`. */
@@ -51,7 +51,7 @@ function redactTokens(tokens: readonly SqlToken[], hidesAll: boolean, isTruncate
   const hidesStrings = hidesAll || isTruncated || tokens.at(-1)?.isOpen === true || hasInsertWithoutColumns(code);
   const hidden = new Set([
     ...(hidesStrings ? code.filter(({ kind }) => kind === 'string') : opaqueStrings(code)),
-    ...(hidesAll ? [...secretNumbers(code), ...misquotedSecrets(code)] : []),
+    ...(hidesAll ? [...secretNumbers(code), ...misquotedSecrets(code), ...brokenPasswords(tokens)] : []),
     ...(hidesAll ? tokens.filter(({ kind }) => kind === 'comment') : []),
   ]);
   return tokens.map((token) => (hidden.has(token) ? placeholderFor(token) : token.text)).join('');
@@ -102,9 +102,7 @@ const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
 
 /** A failed statement stays in pg_stat_activity too: `password "hunter2"`, `password = hunter2`. */
 function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
-  const isAboutRole = code.some(
-    (token, index) => ['create', 'alter'].includes(lower(code[index - 1])) && ['role', 'user'].includes(lower(token)),
-  );
+  const isAboutRole = isRoleStatement(code);
   for (const [index, token] of code.entries()) {
     if (!isName(token) || ['(', '.'].includes(code[index + 1]?.text ?? '')) continue;
     if (['null', 'default', 'true', 'false', 'case'].includes(lower(token))) continue;
@@ -117,3 +115,20 @@ function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
     if (isValue) yield token;
   }
 }
+
+/** A password that lacks quotes, or has an unescaped one, falls apart into tokens: `password my-s3cret`, `password 'it's me'`. */
+function* brokenPasswords(tokens: readonly SqlToken[]): Iterable<SqlToken> {
+  const start = tokens.findIndex((token, index) => {
+    if (lower(token) !== 'password' || tokens[index + 1]?.kind !== 'space') return false;
+    const [value, next] = tokens.slice(index + 2, index + 4);
+    const isWhole = next === undefined || ['space', 'comment'].includes(next.kind) || ',;)'.includes(next.text);
+    return !isWhole && value?.text !== '=';
+  });
+  const isAboutRole = isRoleStatement(tokens.slice(0, Math.max(start, 0)).filter(({ kind }) => kind !== 'space'));
+  if (isAboutRole) yield* tokens.slice(start + 2).filter(({ kind }) => kind !== 'space');
+}
+
+const isRoleStatement = (code: readonly SqlToken[]): boolean =>
+  code.some(
+    (token, index) => ['create', 'alter'].includes(lower(code[index - 1])) && ['role', 'user'].includes(lower(token)),
+  );
