@@ -1,9 +1,11 @@
-import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { masker } from '../../../../source/engine/compose/masker.ts';
 import { openRedisProbe } from '../../../../source/systems/redis/ask/probe.ts';
+import { redisFinding } from '../../../../source/systems/redis/find.ts';
 import { ensureCondaPackage, freePort } from '../../../helpers/programs.ts';
 import { eventually } from '../../../helpers/stack.ts';
 import { accessTo } from '../../fake-server.ts';
@@ -25,4 +27,33 @@ test('a Valkey Cluster node without slots is seen as a cluster that refuses writ
     full: 'cluster',
     cluster: { ok: false, nodes: [{ self: true, slots: 0 }] },
   });
+});
+
+test("the primary's password is found in a file that Valkey rewrote, and masked where Valkey quotes it", async () => {
+  const bin = await ensureCondaPackage('valkey-server=9');
+  const [port, primaryPort] = [await freePort(), await freePort()];
+  const cwd = mkdtempSync(join(tmpdir(), 'paws-top-valkey-'));
+  const path = join(cwd, 'valkey.conf');
+  writeFileSync(path, `bind 127.0.0.1\nport ${port}\nreplicaof 127.0.0.1 ${primaryPort}\n`);
+  const server = spawn(join(bin, 'valkey-server'), [path], { cwd, stdio: 'ignore' });
+  onTestFinished(() => {
+    server.kill('SIGKILL');
+    rmSync(cwd, { recursive: true, maxRetries: 3 });
+  });
+  const send = (command: string) =>
+    execFileSync(join(bin, 'valkey-cli'), ['-e', '-p', String(port), ...command.split(' ')], { stdio: 'pipe' });
+  await eventually(async () => send('config set masterauth hush masteruser copier'), 30_000);
+  send('config rewrite');
+  expect(readFileSync(path, 'utf8')).toContain('primaryauth');
+
+  const given = { args: [path], env: {} };
+  const file = await redisFinding.file(given, async (name) => readFileSync(name, 'utf8'));
+  expect(redisFinding.knows?.({ ...given, file })).toEqual([
+    { system: 'redis', at: [`127.0.0.1:${primaryPort}`], credentials: { username: 'copier', password: 'hush' } },
+  ]);
+
+  writeFileSync(path, 'primaryauth hush extra\n');
+  const { stdout, stderr } = spawnSync(join(bin, 'valkey-server'), [path], { cwd, encoding: 'utf8', timeout: 10_000 });
+  expect(stdout + stderr).toContain('hush');
+  expect((stdout + stderr).split('\n').map(masker({})).join('\n')).not.toContain('hush');
 });
