@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import type { Access } from '../../engine/types.ts';
 import { type Connection, subjectOf } from '../kit/connection.ts';
 import { failure, socketFailure } from '../kit/failures.ts';
-import { openJsonClient } from '../kit/http.ts';
+import { basicAuthorization, openJsonClient } from '../kit/http.ts';
 import { type HaproxyClaim, parseStats } from './claim.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrains } from './drains.ts';
@@ -25,7 +25,7 @@ export function openStatistics(access: Access): Statistics {
   const subject = subjectOf(member.name, endpoint);
   if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
   const { username, password } = credentials;
-  const secret = password === null ? null : `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
+  const secret = password === null ? null : basicAuthorization(username ?? '', password);
   const client = openJsonClient(endpoint, tls, subject, () => secret);
   const routes = (told ?? {}) as HaproxyConfiguration['routes'];
   async function get(options: string): Promise<string> {
