@@ -25,7 +25,7 @@ import { memberPolicies } from './member-policies.ts';
 import { type Networked, networksOf } from './network.ts';
 import { besides } from './recognise.ts';
 import { asSaid, doorSaid, saidAs } from './said.ts';
-import { unreadServers } from './server-trust.ts';
+import { unreadServers, withoutExposedPasswords } from './server-trust.ts';
 import { usesTls, withPolicy } from './ssl-policy.ts';
 
 /** What should be there, so that what is not can be shown as missing. The caller remembers it. */
@@ -57,6 +57,7 @@ export async function discover(
   const members: Member[] = [];
   const found: { readonly details: ContainerDetails; readonly access: Access }[] = [];
   const places = new Map<string, Found>();
+  const unreadRemote = new Set<string>();
   const networkOf = networksOf(details);
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
@@ -72,13 +73,16 @@ export async function discover(
         defaults: said?.ssl,
       });
       if (reached === null) return;
-      const { way, place } = reached;
+      const { way, place, isUnreadRemote } = reached;
+      if (isUnreadRemote) unreadRemote.add(memberKey(way.member));
       found.push({ details, access: way });
       members.push(way.member);
       places.set(memberKey(way.member), place);
     }),
   );
-  const access = await withLent(engine, found);
+  const access = (await withLent(engine, found)).map((one) =>
+    unreadRemote.has(memberKey(one.member)) ? withoutExposedPasswords(one) : one,
+  );
   const missing = missingFrom(group, roster);
   const placeOf = (member: Member) => places.get(memberKey(member)) ?? nowhere;
   const named = inClusters(
@@ -101,8 +105,12 @@ export async function discover(
       members: named,
     },
     access: named.map((member) => ({ ...(ways.get(memberKey(member)) ?? noWay), member })),
+    ...(unreadRemote.size > 0 ? { againMs: rereadAfterMs } : {}),
   };
 }
+
+/** Passwords that were withheld must not wait for the engine's next event. */
+const rereadAfterMs = 2_000;
 
 type Found = Place & { readonly cluster: Configured | undefined };
 /** All that run in a container; it is known by the first. */
@@ -134,7 +142,7 @@ async function reach(
     readonly settings: Settings | undefined;
     readonly defaults: SslSettings | undefined;
   },
-): Promise<{ readonly way: Access; readonly place: Found } | null> {
+): Promise<{ readonly way: Access; readonly place: Found; readonly isUnreadRemote: boolean } | null> {
   const { find }: Finds = systems[system];
   // A file that can't be read just now costs a password, not the member.
   const outer = outerConfig(details, find);
@@ -144,7 +152,7 @@ async function reach(
   if (door === null && config !== outer) return null;
   const own = find.postgres?.(config);
   const postgres = own === undefined ? undefined : asSaid(own, said.postgres);
-  const { machine } = engine.hosts?.of(details.container.id) ?? engine;
+  const { machine, local } = engine.hosts?.of(details.container.id) ?? engine;
   const aliases = aliasesOf(system, details, config, [machine.name, 'host.docker.internal', ...machine.addresses]);
   const hasTls = Boolean(door?.tls);
   const policies = await memberPolicies({
@@ -177,7 +185,8 @@ async function reach(
     ...(door?.path === undefined ? {} : { path: door.path }),
     ...(door?.told === undefined ? {} : { told: door.told }),
   };
-  return { way, place: { port: door?.port ?? null, shared, cluster: find.cluster?.(config) } };
+  const place = { port: door?.port ?? null, shared, cluster: find.cluster?.(config) };
+  return { way, place, isUnreadRemote: config === outer && !local && !isShipped(details.labels) };
 }
 
 /** While Compose or Swarm replaces a container, the old and the new one stand for the same place for a moment: the newer counts. */

@@ -1,4 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
+import { isVerifying } from '../../base/ssl-modes.ts';
+import { isTunnel } from '../../base/topology.ts';
+import type { Access } from '../../engine/types.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
 import type { Finding, ServerFiles } from './finding.ts';
 import { parseCertificates } from './ssl-policy.ts';
@@ -21,6 +24,18 @@ export async function unreadServers(find: Finding, config: MemberConfig): Promis
   const { own, postgres } = (await find.serverFiles?.(config, async () => null)) ?? {};
   const trust = ({ clientCa, serverCa }: ServerFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };
+}
+
+/** For a member on another machine whose files could not be read: they may name a CA, so no password crosses the network yet. */
+export function withoutExposedPasswords(access: Access): Access {
+  function protect<Port extends Pick<Access, 'endpoint' | 'credentials'>>(port: Port): Port {
+    if (port.endpoint === null || isTunnel(port.endpoint.via)) return port;
+    const { mode, ca } = port.endpoint.ssl ?? {};
+    // The files cannot change a mode that verifies, nor one with which the user has turned verification off.
+    const isDecided = isVerifying(mode) || (mode !== undefined && mode !== 'require' && ca === undefined);
+    return isDecided ? port : { ...port, credentials: { ...port.credentials, password: null } };
+  }
+  return { ...protect(access), postgres: access.postgres && protect(access.postgres) };
 }
 
 /**

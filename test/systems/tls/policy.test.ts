@@ -141,6 +141,26 @@ test.each<[string, string, Env | null, string]>([
   expect(describeAccess(await discovered(command, files))).toBe(expected);
 });
 
+test.each<[string, boolean, Env | null, Env, string | null]>([
+  ['withheld from a remote member whose files cannot be read', false, null, {}, null],
+  ['withheld although a CA for the stack is given', false, null, { PAWS_TOP_SSLROOTCERT: caFile }, null],
+  ['used once the files are read', false, { '/p.yml': 'scope: shop' }, {}, 'hush'],
+  ['used with a mode that verifies', false, null, { PAWS_TOP_SSLMODE: 'verify-ca' }, 'hush'],
+  ['used with verification turned off', false, null, { PAWS_TOP_SSLMODE: 'prefer' }, 'hush'],
+  ['used on this machine', true, null, {}, 'hush'],
+])('a password from the environment is %s', async (_, local, files, variables, expected) => {
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+  const details = containerWith({
+    argv: ['patroni', '/p.yml'],
+    env: { PATRONI_SUPERUSER_PASSWORD: 'hush', PATRONI_RESTAPI_USERNAME: 'api', PATRONI_RESTAPI_PASSWORD: 'hush' },
+    ports: [8008, 5432].map((port) => ({ port, hostIp: '127.0.0.1', hostPort: port })),
+  });
+  const found = await discover(engineWith(files, { local }), [details], { project: null });
+  const [access] = found.access;
+  expect(found.againMs !== undefined).toBe(files === null && !local);
+  expect([access?.credentials.password, access?.postgres?.credentials.password]).toEqual([expected, expected]);
+});
+
 test("a mode that requires TLS moves to the TLS port and accepts the container's names", async () => {
   vi.stubEnv('PAWS_TOP_SSLMODE', 'verify-full');
   expect((await discovered(`${redis} /ca`, {}))?.endpoint).toMatchObject({
