@@ -163,6 +163,19 @@ const engine = (files: Record<string, string>, parts: Partial<Engine> = {}) =>
     ...parts,
   }) as Engine;
 
+test('redis.conf: included files count where they are included, also with wildcards', async () => {
+  const files = {
+    '/etc/redis.conf': 'port 1\ninclude "/etc/auth.conf"\ninclude /etc/missing.conf\nINCLUDE /etc/redis.d/*.conf\n',
+    '/etc/auth.conf': 'requirepass included',
+    '/etc/redis.d/a.conf': 'port 6380',
+    '/etc/redis.d/b.conf': 'port 6381',
+    '/etc/redis.d/c.conf.bak': 'port 2',
+  };
+  const reader = engine(files, { listFolder: async () => ['c.conf.bak', 'b.conf', 'a.conf'] });
+  const loaded = await memberConfig(reader, containerWith({ argv: ['redis-server', '/etc/redis.conf'] }), redisFinding);
+  expect(doorOf('redis', loaded)).toMatchObject({ port: 6381, credentials: { password: 'included' } });
+});
+
 test('a secret in a file of its own is read from there', async () => {
   const details = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
   const loaded = await memberConfig(engine({ '/run/secrets/pw': 'from secret\n' }), details, redisFinding);

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import type { ReadFile } from '../find/config.ts';
+import { expandIncludes } from '../find/includes.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -11,9 +12,6 @@ export type PgbouncerFile = {
   readonly users: Texts;
 };
 
-/** PgBouncer's own limit (libusual, cfparser.c). */
-const maxIncludeDepth = 10;
-
 /** The settings of the first of these files that exists; null if none does. */
 export async function loadConfiguration(paths: readonly string[], read: ReadFile) {
   for (const path of paths) {
@@ -21,21 +19,11 @@ export async function loadConfiguration(paths: readonly string[], read: ReadFile
     if (text === null) continue;
     // Relative paths start at PgBouncer's working directory (doc/config.md), for which the file's folder is the best guess.
     const readRelative = (name: string) => read(posix.resolve(posix.dirname(path), name));
-    const { settings, databases } = parseIni(await expandIncludes(text, readRelative, 0));
+    const { settings, databases } = parseIni(await expandIncludes(text, /^\s*%include\s+(.*\S)/, readRelative));
     const users = parseUsers((settings.auth_file && (await readRelative(settings.auth_file))) || '');
     return { ...settings, databases, users } satisfies PgbouncerFile;
   }
   return null;
-}
-
-async function expandIncludes(text: string, read: ReadFile, depth: number): Promise<string> {
-  const lines: string[] = [];
-  for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
-    const name = /^\s*%include\s+(.*\S)/.exec(line)?.[1];
-    if (name === undefined) lines.push(line);
-    else if (depth < maxIncludeDepth) lines.push(await expandIncludes((await read(name)) ?? '', read, depth + 1));
-  }
-  return lines.join('\n');
 }
 
 /** The last value of a setting counts (pgbouncer.org/config.html). */

@@ -175,7 +175,9 @@ async function redisConf(
 ): Promise<MemberConfig['file']> {
   const named = absolute(args.find((word) => word.endsWith('.conf')));
   const isSettled = option(args, 'requirepass') !== null || settledBy.some((name) => Boolean(env[name]));
-  const text = await firstOf(named.length > 0 ? named : isSettled ? [] : usual, read);
+  const main = await firstOf(named.length > 0 ? named : isSettled ? [] : usual, read);
+  const hasIncludes = main !== null && /^[ \t]*include\s/im.test(main);
+  const text = hasIncludes ? await (await import('../find/includes.ts')).expandRedisIncludes(main, read) : main;
   const directives = text === null ? null : parseRedisConf(text);
   const users = await firstOf(absolute(option(args, 'aclfile') ?? directives?.aclfile), read);
   const user = userIn(users ?? text ?? '');

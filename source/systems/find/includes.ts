@@ -1,0 +1,29 @@
+import { posix } from 'node:path';
+import type { ReadFile } from './config.ts';
+
+/** PgBouncer's own limit (libusual, cfparser.c). */
+const maxDepth = 10;
+
+/** Replaces each line that matches `directive` with the file that its first group names. */
+export async function expandIncludes(text: string, directive: RegExp, read: ReadFile, depth = 0): Promise<string> {
+  const lines: string[] = [];
+  for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
+    const name = directive.exec(line)?.[1];
+    if (name === undefined) lines.push(line);
+    else if (depth < maxDepth) lines.push(await expandIncludes((await read(name)) ?? '', directive, read, depth + 1));
+  }
+  return lines.join('\n');
+}
+
+/**
+ * Expands `include` in redis.conf or sentinel.conf. Since Redis 7, the name may have wildcards, whose files are loaded in
+ * alphabetical order (redis.conf, "INCLUDES"). A relative path starts at a working directory that is not known here.
+ */
+export const expandRedisIncludes = (text: string, read: ReadFile): Promise<string> =>
+  expandIncludes(text, /^\s*include\s+["']?(\/.*?)["']?\s*$/i, async (path) => {
+    const [folder, pattern] = [posix.dirname(path), posix.basename(path)];
+    if (!/[*?]/.test(pattern)) return read(path);
+    const source = pattern.replace(/\W/g, (char) => ({ '*': '.*', '?': '.' })[char] ?? `\\${char}`);
+    const names = ((await read.list?.(folder)) ?? []).filter((name) => new RegExp(`^(?=[^.])${source}$`).test(name));
+    return (await Promise.all(names.toSorted().map((name) => read(posix.join(folder, name))))).join('\n');
+  });
