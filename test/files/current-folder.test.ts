@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -102,6 +102,16 @@ describe('.env in the current directory', () => {
       expect.stringMatching(/line 3: PAWS_PROJECT is ignored/),
     ]);
     expect(warnings.join()).not.toContain('hunter2');
+  });
+
+  test("an application's copy of a password does not replace the stack's", async () => {
+    expect(await read('PAWS_APP_PASSWORD=hunter2\nPAWS_SUBNET_PREFIX=10.9\n')).toEqual({ PAWS_SUBNET_PREFIX: '10.9' });
+    expect(warnings).toEqual([expect.stringMatching(/line 1: PAWS_APP_PASSWORD is ignored/)]);
+  });
+
+  test("every setting in the package's file is accepted", async () => {
+    expect(await read(readFileSync(join(composeDir(), '.env')))).toEqual(await readShippedSettings(composeDir(), {}));
+    expect(warnings).toEqual([]);
   });
 
   test("the package's own file has only known settings", async () => {

@@ -5,6 +5,8 @@ import type { Flags } from '../flags.ts';
 
 /** `status` and the screen report an invalid `--config` file as their verdict, and `heal` must work in spite of one. */
 const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'heal'];
+/** These say which settings they take from `./.env`, because those decide which project is changed, and how. */
+const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
 
 /**
  * Runs before every command: refuses an invalid `--config` file at once, or adds the shipped stack's settings from `./.env`
@@ -26,5 +28,10 @@ export async function loadUserFiles(flags: Flags, command: string | null, env: N
   // Compose reads the package's own file; it is read here only for its warnings.
   if (command === 'up') await readShippedSettings(composeDir(), env);
   if (process.cwd() === composeDir()) return;
-  for (const [name, value] of Object.entries(await readShippedSettings(process.cwd(), env))) env[name] ??= value;
+  const settings = await readShippedSettings(process.cwd(), env);
+  const names = Object.keys(settings).filter((name) => env[name] === undefined);
+  for (const name of names) env[name] = settings[name];
+  if (names.length > 0 && changesStack.includes(command)) {
+    process.stderr.write(`using ${names.join(', ')} from ${resolve('.env')}\n`);
+  }
 }

@@ -20,20 +20,22 @@ export async function readShippedSettings(folder: string, env: Variables): Promi
   const path = join(folder, '.env');
   const entries = await entriesOf(path, env);
   if (entries.length === 0) return {};
-  const known = await settingNames();
+  const variables = await shippedVariables();
+  // An application's file may hold an outdated copy of a password, with which `up` would recreate the members.
+  const known = folder === composeDir() ? variables.all : variables.optional;
   const settings = entries.flatMap((entry) => {
     const { name, line } = entry;
     if ('value' in entry && known.includes(name)) return entry.value === '' ? [] : [[name, entry.value]];
     warnOnce(
-      `${path}, line ${line}: ${name} is ignored: ${'problem' in entry ? entry.problem : whyUnknown(name, known)}`,
+      `${path}, line ${line}: ${name} is ignored: ${'problem' in entry ? entry.problem : whyUnknown(name, known, variables.all)}`,
     );
     return [];
   });
   return Object.fromEntries(settings);
 }
 
-function whyUnknown(name: string, known: readonly string[]): string {
-  if (environmentOnly.test(name)) return 'it is read only from the environment';
+function whyUnknown(name: string, known: readonly string[], all: readonly string[]): string {
+  if (environmentOnly.test(name) || all.includes(name)) return 'it is read only from the environment';
   const best = nearest(
     name.slice(prefix.length),
     known.map((each) => each.slice(prefix.length)),
@@ -52,9 +54,10 @@ async function entriesOf(path: string, env: Variables): Promise<readonly EnvEntr
   }
 }
 
-/** Every variable that the shipped files use. */
-async function settingNames(): Promise<readonly string[]> {
+/** Every variable that the shipped files use, and those with a default. paws-top provides the others: passwords and images. */
+async function shippedVariables(): Promise<Record<'all' | 'optional', readonly string[]>> {
   const files = ['compose.yaml', 'observe.yaml', 'swarm.yaml'];
   const texts = await Promise.all(files.map((name) => readText(join(composeDir(), name))));
-  return [...new Set(texts.join('\n').match(/(?<=\$\{?)PAWS_\w+/g))];
+  const names = (pattern: RegExp) => [...new Set(texts.join('\n').match(pattern))];
+  return { all: names(/(?<=\$\{?)PAWS_\w+/g), optional: names(/(?<=\$\{)PAWS_\w+(?=:?-)/g) };
 }
