@@ -25,7 +25,7 @@ export async function withHosts(
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !withoutEngine.includes(command);
   const host =
-    flags.host ?? (isLive && (flags.swarm || !ofOneHost.includes(command)) ? await hostsOfProject(env) : undefined);
+    flags.host ?? (isLive && (flags.swarm || !ofOneHost.includes(command)) ? await hostsFor(command, env) : undefined);
   const named = host === undefined ? [] : hostsIn(host);
   if (named.length > 1 && ofOneHost.includes(command) && !flags.swarm) {
     throw new StackError('usage', `${command} works on one host at a time: give one --host`);
@@ -72,6 +72,17 @@ function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {
 /** Each command has its own words and exit code for an engine that is not there. */
 function toldByConnecting(error: unknown): void {
   if (!(error instanceof StackError)) throw error;
+}
+
+/** Each journal entry names its own engine, so an invalid file does not stop `heal`. */
+async function hostsFor(command: string | null, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  try {
+    return await hostsOfProject(env);
+  } catch (error) {
+    if (command !== 'heal' || !(error instanceof StackError)) throw error;
+    (await import('../base/warnings.ts')).warnOnce(`${error.message}; healing without this file`);
+    return undefined;
+  }
 }
 
 async function hostsOfProject(env: NodeJS.ProcessEnv): Promise<string | undefined> {

@@ -13,6 +13,8 @@ import { findProblems, nameOf, validate } from './files/validate.ts';
  */
 export type ProjectFile = {
   readonly path: string;
+  /** Such a file also applies to containers that have no folder of their own. */
+  readonly isInCurrentFolder?: boolean;
   readonly stack: string;
   /** The engines that it runs on, each as `--host` takes it. */
   readonly hosts?: readonly string[];

@@ -1,9 +1,12 @@
 import process from 'node:process';
+import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
+import { warnOnce } from '../../base/warnings.ts';
 import type { Mend } from '../../drills/journal/heal.ts';
 import { mender } from '../../drills/journal/mender.ts';
+import { isShipped } from '../../engine/compose/shipped.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import type { Engine } from '../../engine/types.ts';
+import type { Access, Engine } from '../../engine/types.ts';
 import { survey } from '../../systems/find/survey.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
@@ -15,10 +18,23 @@ export function healingMeans(env: NodeJS.ProcessEnv): {
   return {
     connect: (host) => connectEngine({ host, env }),
     mend: (undo, entry, engine) =>
-      mender((project) =>
-        withSslFlags(entry, async () => (await survey(engine, await engine.list(), { project })).access),
-      )(undo, entry, engine),
+      mender(() => withSslFlags(entry, () => membersFor(entry, engine)))(undo, entry, engine),
   };
+}
+
+/** Discovers members with the project file that an entry was written with. The one in the current directory may be unrelated. */
+async function membersFor({ project, folder }: JournalEntry, engine: Engine): Promise<readonly Access[]> {
+  const all = await engine.list();
+  try {
+    return (await survey(engine, all, { project, folder: folder ?? null })).access;
+  } catch (error) {
+    // The shipped stack is found without a file. Elsewhere, a member that only the file names would seem to be gone.
+    const needsNoFile = all.some(({ container, labels }) => container.project === project && isShipped(labels));
+    if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
+    const { access } = await survey(engine, all, { project, folder: null });
+    warnOnce(`${error.message}; healing without this file`);
+    return access;
+  }
 }
 
 /** Discovers members with the TLS flags that an entry was written with, unless this process was given its own. */

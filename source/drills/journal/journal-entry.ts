@@ -68,6 +68,7 @@ const entry = shape({
   deadlineAt: number,
   undo: listOf(undo),
   failure: textOrMissing,
+  folder: textOrMissing,
   ssl: (value) => value === undefined || shape({ mode: textOrMissing, rootCert: textOrMissing })(value),
   owner: shape({ pid: number, startedAt: text }),
 });

@@ -3,6 +3,7 @@ import { open, readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
+import { projectFileNames } from '../../engine/address.ts';
 import { isSameEngine, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { readEntry } from './journal-entry.ts';
@@ -39,14 +40,18 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
 
   const ssl = { mode: env[sslVariables.mode] || undefined, rootCert: env[sslVariables.rootCert] || undefined };
   const defaults = ssl.mode === undefined && ssl.rootCert === undefined ? {} : { ssl };
-  const write: Journal['write'] = async (entry) =>
-    writePrivately(pathOf(entry.id), `${JSON.stringify({ ...defaults, ...entry }, null, 2)}\n`);
+  const origin = () => (projectFileNames.some((name) => existsSync(name)) ? { folder: process.cwd() } : {});
+  const save = async (entry: JournalEntry): Promise<void> =>
+    writePrivately(pathOf(entry.id), `${JSON.stringify(entry, null, 2)}\n`);
 
   return {
     project,
-    write,
+    write: async (entry) => save({ ...defaults, ...origin(), ...entry }),
     noteFailure: async (entry, failure) => {
-      if (entry.failure !== failure && existsSync(pathOf(entry.id))) await write({ ...entry, failure });
+      if (entry.failure === failure || !existsSync(pathOf(entry.id))) return;
+      // The stored entry has the flags and the folder of the process that wrote it, which may not be this one.
+      const stored = readEntry(await readFile(pathOf(entry.id), 'utf8'));
+      await save({ ...(typeof stored === 'string' ? {} : stored), ...entry, failure });
     },
     list: async () => {
       const entries: JournalEntry[] = [];

@@ -27,30 +27,36 @@ export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
 
 /**
  * The project file of the stack with these containers. It is read at each survey, so that a change applies at once.
- * `all`: every container of the engine.
+ * `all`: every container of the engine. `folder`: the current directory; null to read no file from there.
  * @throws StackError `usage`
  */
 export async function saidOf(
   containers: readonly ContainerDetails[],
   all: readonly ContainerDetails[] = containers,
+  folder: string | null = process.cwd(),
 ): Promise<ProjectFile | null> {
   const hostsFile = process.env[chosen.hostsFile];
   // Compose files on other hosts can't be read from here.
-  const paths = hostsFile === undefined ? projectFilesOf(containers, all) : [hostsFile];
+  const paths = hostsFile === undefined ? projectFilesOf(containers, all, folder) : [hostsFile];
   if (paths.length === 0) return null;
   const [{ readText }, { mergeProjectFiles, parseProjectFile }] = await Promise.all([
     import('../../engine/text-file.ts'),
     import('../../engine/project-file.ts'),
   ]);
   const files = await Promise.all(paths.map(async (path) => parseProjectFile(await readText(path), path, process.env)));
-  return files.reduce(mergeProjectFiles);
+  const file = files.reduce(mergeProjectFiles);
+  return { ...file, isInCurrentFolder: dirname(file.path) === folder };
 }
 
 /** The file beside the compose file, then the one in the current directory if it applies to this stack. */
-function projectFilesOf(containers: readonly ContainerDetails[], all: readonly ContainerDetails[]): readonly string[] {
+function projectFilesOf(
+  containers: readonly ContainerDetails[],
+  all: readonly ContainerDetails[],
+  here: string | null,
+): readonly string[] {
   const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
   const beside = [...folders].flatMap((folder) => projectFileIn(folder) ?? []).slice(0, 1);
-  const current = containers.length === 0 ? null : projectFileIn(process.cwd());
+  const current = containers.length === 0 || here === null ? null : projectFileIn(here);
   if (current === null || beside.some((path) => realpathSync(path) === realpathSync(current))) return beside;
   // The passwords, members and applications of one stack must not be used for another.
   const owner = all.find((details) => details.labels[folderLabel] === dirname(current) && isMember(details));
@@ -66,12 +72,15 @@ function projectFilesOf(containers: readonly ContainerDetails[], all: readonly C
 const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recognise(details));
 
 /** Of the same project alone: others have a `db`, too. */
-export function saidAs({ path, services }: ProjectFile, details: ContainerDetails): SaidService | undefined {
+export function saidAs(
+  { path, services, isInCurrentFolder }: ProjectFile,
+  details: ContainerDetails,
+): SaidService | undefined {
   const { container, labels } = details;
   const applies =
     labels[folderLabel] === dirname(path) ||
     path === process.env[chosen.hostsFile] ||
-    (usesCurrentFolder(details) && dirname(path) === process.cwd());
+    (usesCurrentFolder(details) && isInCurrentFolder);
   return applies ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
 }
 

@@ -19,6 +19,13 @@ import { withNamed } from './named.ts';
 import { recognise } from './recognise.ts';
 import { labelled, listedMembersOf, saidOf, warnOfUnknownServices, withMembers } from './said.ts';
 
+type SurveyOptions = {
+  readonly project: string | null;
+  readonly hurried?: boolean;
+  /** Takes the place of the current directory, as in `saidOf`. */
+  readonly folder?: string | null;
+};
+
 /**
  * Discovery, with the roster that the compose files behind the containers tell, where they can be read from here. `hurried`:
  * what only Compose can read is had by a later survey, which is asked for.
@@ -26,14 +33,14 @@ import { labelled, listedMembersOf, saidOf, warnOfUnknownServices, withMembers }
 export async function survey(
   engine: Engine,
   listed: readonly ContainerDetails[],
-  { project: wanted, hurried = false }: { readonly project: string | null; readonly hurried?: boolean },
+  { project: wanted, hurried = false, folder }: SurveyOptions,
 ): Promise<Discovered> {
   if (engine.listed !== undefined) return listedMembersOf(engine.listed);
   const looked = await lookInside(engine, listed, wanted);
   const chosen = chooseStack(looked, wanted);
   const watched = chosen.containers.map((entry) => entry.details);
   // Where nothing is known, a file may say what there is.
-  const said = await saidOf(watched.length > 0 || wanted !== null ? watched : looked, looked);
+  const said = await saidOf(watched.length > 0 || wanted !== null ? watched : looked, looked, folder);
   const details = said === null ? looked : labelled(said, looked);
   // What it says does not make another stack the larger.
   const project = said === null || chosen.name === '' ? wanted : chosen.name;

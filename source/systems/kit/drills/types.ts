@@ -160,6 +160,8 @@ export type JournalEntry = {
   readonly undo: readonly Undo[];
   /** `--sslmode` and `--sslrootcert` of the process that wrote it, so that a later `heal` verifies members as strictly. */
   readonly ssl?: { readonly mode?: string | undefined; readonly rootCert?: string | undefined };
+  /** The current directory of the process that wrote it, if that has a project file, which a later `heal` needs too. */
+  readonly folder?: string;
   /** Why the last attempt to undo it failed. */
   readonly failure?: string;
   /** The process that will undo it as long as it lives. `startedAt`: its start time, so that a reused pid is not it. */

@@ -1,0 +1,93 @@
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { redirectWarnings } from '../../source/base/warnings.ts';
+import { defaultFlags } from '../../source/commands/flags.ts';
+import { withHosts } from '../../source/commands/hosts.ts';
+import { healingMeans } from '../../source/commands/stack/healing.ts';
+import { openJournal } from '../../source/drills/journal/journal.ts';
+import type { Access } from '../../source/engine/types.ts';
+import type { JournalEntry, Undo } from '../../source/systems/kit/drills/types.ts';
+import { details, fakeEngine } from '../helpers/fake-engine.ts';
+
+// The undo reports the password that it would use for redis1.
+vi.mock('../../source/systems/redis/actions/settle.ts', async (original) => ({
+  ...(await original<object>()),
+  settleRedis: async (_: unknown, access: readonly Access[]) =>
+    access.find(({ member }) => member.name === 'redis1')?.credentials.password,
+}));
+
+const start = process.cwd();
+let root: string;
+let warnings: string[] = [];
+redirectWarnings((text) => warnings.push(text));
+
+beforeEach(() => {
+  root = realpathSync(mkdtempSync(join(tmpdir(), 'paws-heal-')));
+  warnings = [];
+});
+afterEach(() => {
+  process.chdir(start);
+  vi.restoreAllMocks();
+  rmSync(root, { recursive: true });
+});
+
+/** Changes to a directory with this file in it. */
+function enter(folder: string, text?: string, name = '.paws-top.yaml'): void {
+  mkdirSync(join(root, folder), { recursive: true });
+  process.chdir(join(root, folder));
+  if (text !== undefined) writeFileSync(name, text);
+}
+
+const undo: Undo = { op: 'redis-settle', name: 'replica-priority', priorities: [] };
+const entry: JournalEntry = {
+  ...{ schema: 1, id: 'one', project: 'paws', host: null, drill: 'redis-switchover', what: 'switchover' },
+  ...{ createdAt: 0, deadlineAt: 0, undo: [undo], owner: { pid: 1, startedAt: 'never' } },
+};
+const journal = () => openJournal({ env: { XDG_STATE_HOME: root }, project: 'paws' });
+const shipped = { 'paws-top.system': 'redis', 'paws-top.context': 'x' };
+
+async function heal(labels: Record<string, string>): Promise<string | null> {
+  const redis = { ...details('redis1'), argv: ['redis-server'], env: { REDIS_PASSWORD: 'found' }, labels };
+  const engine = await fakeEngine([{ ...redis, container: { ...redis.container, project: 'paws' } }]).connect();
+  const [stored = entry] = (await journal().list()).entries;
+  return healingMeans({}).mend(undo, stored, engine);
+}
+
+test.each(['services: {', 'services: { redis1: none }'])('heal ignores an unrelated project file: %s', async (text) => {
+  enter('empty');
+  await journal().write(entry);
+  enter('unrelated', text);
+  await journal().noteFailure(entry, 'timeout');
+  expect([await heal(shipped), await heal({})]).toEqual(['found', 'found']);
+});
+
+test('heal reads the project file that the fault was injected with, from any directory', async () => {
+  enter('own', 'services: { redis1: { password: mine } }');
+  await journal().write(entry);
+  enter('empty');
+  await journal().noteFailure(entry, 'timeout');
+  expect([await heal(shipped), await heal({})]).toEqual(['mine', 'mine']);
+});
+
+test('if that file has become invalid, only the shipped stack is healed without it', async () => {
+  enter('own', 'services: {');
+  await journal().write(entry);
+  expect(await heal(shipped)).toBe('found');
+  expect(warnings).toEqual([expect.stringContaining('.paws-top.yaml, line 1')]);
+  await expect(heal({})).rejects.toMatchObject({ kind: 'usage' });
+});
+
+test('an invalid list of hosts stops other commands, but not heal', async () => {
+  enter('own', 'hosts: [');
+  await expect(withHosts(defaultFlags, 'status', {})).rejects.toMatchObject({ kind: 'usage' });
+  expect((await withHosts(defaultFlags, 'heal', {})).host).toBeUndefined();
+});
+
+test('down names the settings that it takes from ./.env', async () => {
+  enter('own', 'PAWS_PROJECT=shop\nPAWS_BACKEND_RATE=1\n', '.env');
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  await withHosts(defaultFlags, 'down', { PAWS_BACKEND_RATE: '0' });
+  expect(write.mock.calls).toEqual([[`using PAWS_PROJECT from ${join(root, 'own', '.env')}\n`]]);
+});
