@@ -154,7 +154,10 @@ for variant in $ipv4 $ipv6; do
   else echo cleared
   fi
 done
-[ -n "$readable$failed" ] || fail "iptables cannot list the rules: \${rules:-}"`;
+# Without nf_tables, a namespace has no table until its first rule, as after a fault that only used tc.
+if [ -z "$readable$failed" ]; then
+  rules=$(iptables-legacy -w 5 -S 2>&1) && ! ours || fail "iptables cannot list the rules: $rules"
+fi`;
 
 export const clearHostScript = `${unchaining([hostChain])}
 [ -z "$failed" ]`;
