@@ -174,6 +174,11 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
       if (!local) noteRoundTrip(address, performance.now() - askedAt);
     },
     list,
+    hasVolumes: async (project) => {
+      const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
+      const answer = await getJson(docker, { what: 'list volumes', path: '/volumes', query, deadlineMs });
+      return ((answer as { Volumes?: readonly unknown[] | null }).Volumes ?? []).length > 0;
+    },
     inspect,
     events,
     happened,

@@ -267,6 +267,8 @@ export type Engine = {
   ping(): Promise<void>;
   /** All containers, running or not. */
   list(): Promise<readonly ContainerDetails[]>;
+  /** Whether a Compose project has a volume here. Only on a single engine. */
+  hasVolumes?(project: string): Promise<boolean>;
   /** null when it no longer exists. */
   inspect(id: string): Promise<ContainerDetails | null>;
   /**

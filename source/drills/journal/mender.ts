@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { Access } from '../../engine/types.ts';
+import type { Access, Engine } from '../../engine/types.ts';
 import type { Mend } from './heal.ts';
 import { applyUndo } from './undo.ts';
 
@@ -11,16 +11,24 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
       project,
       settle: async (undo) => {
         const { systemCalled } = await import('../../systems/systems.ts');
+        const access = await survey(project);
+        if (access.length === 0 && (await isRemoved(engine, project))) {
+          return `${undo.name} given up, since the stack is gone`;
+        }
         if (undo.op === 'system') {
           const load = systemCalled(undo.system)?.undo?.[undo.action];
           if (load === undefined) {
             throw new StackError('precondition', `unknown undo step "${undo.action}": run heal with a newer paws-top`);
           }
-          return (await load())(undo, { engine, access: await survey(project) });
+          return (await load())(undo, { engine, access });
         }
         const settle = systemCalled(undo.op.replace('-settle', ''))?.settle;
         if (settle === undefined) throw new StackError('internal', `nobody here knows how to do ${undo.op}`);
-        return settle(undo as never, await survey(project));
+        const done = await settle(undo as never, access);
+        // A member that was not found is gone only if every host answers.
+        const members = undo.op === 'redis-settle' ? undo.priorities.map(({ member }) => member) : [];
+        if (members.some((name) => !access.some(({ member }) => member.name === name))) await engine.hosts?.all();
+        return done;
       },
       cleanLedger: async ({ system, run, name, database }) => {
         const access = await survey(project);
@@ -31,4 +39,12 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
         return `${name} removed`;
       },
     });
+}
+
+/** Whether neither containers nor volumes of a project remain. @throws StackError if a host does not answer */
+async function isRemoved(engine: Engine, project: string): Promise<boolean> {
+  if (engine.listed !== undefined) return false;
+  const engines = (await engine.hosts?.all()) ?? [engine];
+  if ((await engine.list()).some(({ container }) => container.project === project)) return false;
+  return !(await Promise.all(engines.map((one) => one.hasVolumes?.(project)))).includes(true);
 }

@@ -1,10 +1,60 @@
 import { expect, test } from 'vitest';
+import { StackError } from '../../../source/base/errors.ts';
 import { mender } from '../../../source/drills/journal/mender.ts';
-import type { Engine } from '../../../source/engine/types.ts';
-import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
+import type { Access, Engine } from '../../../source/engine/types.ts';
+import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
+import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore-undo.ts';
 
 test('the ledger of a stack that was removed is given up, not told of for ever', async () => {
   const undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' } as const;
   const said = await mender(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Engine);
   expect(said).toBe('ledger of redis given up, since the stack is gone');
+});
+
+const syncCount: Undo = {
+  op: 'patroni-settle',
+  name: 'synchronous_node_count',
+  patch: { synchronous_node_count: null },
+};
+const restore = restoreUndoStep('0123abcd', '1');
+const pause: Undo = {
+  op: 'system',
+  system: 'pgbouncer',
+  action: 'resume',
+  name: 'pause of pooler',
+  data: { member: 'pooler', container: 'shop-pooler-1', database: null },
+};
+const priorities: Undo = {
+  op: 'redis-settle',
+  name: 'replica-priority',
+  priorities: [{ member: 'redis1', priority: 100 }],
+};
+
+const heal = (undo: Undo, engine: object, access: readonly object[] = []) =>
+  mender(async () => access as readonly Access[])(
+    undo,
+    { project: 'shop' } as JournalEntry,
+    { list: async () => [], ...engine } as unknown as Engine,
+  );
+
+test.for([syncCount, restore])(
+  '$name is kept while volumes remain, and given up once they are removed',
+  async (undo) => {
+    await expect(heal(undo, { hasVolumes: async () => true })).rejects.toMatchObject({ kind: 'unreachable' });
+    expect(await heal(undo, { hasVolumes: async () => false })).toContain('given up');
+  },
+);
+
+test.for([pause, priorities])('$name is kept while its member may be on a silent host', async (undo) => {
+  const hosts = { all: () => Promise.reject(new StackError('no-engine', 'host b does not answer')) };
+  const other = { member: { system: 'etcd', name: 'etcd1', container: 'shop-etcd1-1' } };
+  await expect(heal(undo, { hosts }, [other])).rejects.toMatchObject({ kind: 'no-engine' });
+  expect(await heal(undo, {}, [other])).toBeNull();
+});
+
+test('a pause ends with the container that was stopped', async () => {
+  const pooler = { member: { system: 'pgbouncer', name: 'pooler', container: 'shop-pooler-1' }, endpoint: null };
+  const inState = (state: string) => ({ list: async () => [{ container: { name: 'shop-pooler-1', state } }] });
+  expect(await heal(pause, inState('exited'), [pooler])).toBeNull();
+  await expect(heal(pause, inState('paused'), [pooler])).rejects.toMatchObject({ kind: 'unreachable' });
 });

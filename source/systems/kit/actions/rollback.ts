@@ -1,5 +1,5 @@
 import { StackError, toProblem } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { Access, Engine } from '../../../engine/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { ActionMeans, Running, Seen, SystemUndo } from '../types.ts';
 import { wayTo } from './targets.ts';
@@ -42,16 +42,23 @@ export async function withRollback<T>(
 
 /**
  * Adapts the undo of a change that lives in a member's memory. The step's data names the `member` and its `container`; if that was
- * removed, the change is gone with it.
+ * stopped or removed, the change is gone with it.
  */
 export const undoInMemory =
   (undo: (access: Access, step: SystemUndo) => Promise<string | null>): RunUndo =>
   async (step, { engine, access }) => {
     const { member, container } = step.data;
     const isListed = access.some((one) => one.member.container === container);
-    if (container && !isListed && !(await engine.list()).some((one) => one.container.name === container)) return null;
+    if (container && (await hasEnded(engine, String(container), isListed))) return null;
     return undo(await wayTo({ access: async () => access }, step.system, String(member)), step);
   };
+
+/** @throws StackError if the container may be on a host that does not answer */
+async function hasEnded(engine: Engine, name: string, isListed: boolean): Promise<boolean> {
+  const find = async () => (await engine.list()).find(({ container }) => container.name === name);
+  const found = (await find()) ?? (await engine.hosts?.all().then(find));
+  return found === undefined ? !isListed : ['created', 'exited', 'dead'].includes(found.container.state);
+}
 
 const displayTimeoutMs = 3_000;
 

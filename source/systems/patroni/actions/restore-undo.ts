@@ -36,7 +36,10 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
   const runId = String(data.runId);
   if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition', 'the journal entry of the restore is damaged');
   const members = postgresMembers(access, await engine.list());
-  if (members.length === 0) return 'cleanup of the restore given up, since the stack is gone';
+  if (members.length === 0) {
+    const hint = 'start the stack and run heal again, or remove its data with down --volumes';
+    throw new StackError('unreachable', `no Patroni container was found; ${hint}`);
+  }
   const answers = await Promise.allSettled(
     members.map(async (leader) => ({
       server: { engine, leader },
