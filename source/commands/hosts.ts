@@ -31,7 +31,8 @@ export async function withHosts(
     throw new StackError('usage', `${command} works on one host at a time: give one --host`);
   }
   const places = host === undefined ? unnamed(env) : named.flatMap((one) => candidates(one, surroundings(env)));
-  env[engineVariable] = joinHosts((host === undefined ? firstPresent(places) : places).map(({ address }) => address));
+  const selected = host === undefined ? await firstUsable(places) : places;
+  env[engineVariable] = joinHosts(selected.map(({ address }) => address));
   const far = places.filter(({ address }) => address.startsWith('ssh://'));
   env[chosen.farEngine] = far[0] === places[0] ? (far[0]?.address ?? '') : '';
   if (isLive && far.length > 0 && process.stdin.isTTY) {
@@ -54,10 +55,14 @@ function beforeScreen(address: string, loadScreen: () => void): void {
   void import('../systems/find/survey.ts');
 }
 
-/** Of the usual sockets, the first that exists is the one that will be connected to. */
-function firstPresent(places: readonly Candidate[]): readonly Candidate[] {
-  const present = places.find(({ address }) => existsSync(address.replace('unix://', '')));
-  return present === undefined ? places.slice(0, 1) : [present];
+/** Of the usual sockets, the one that will be connected to. */
+async function firstUsable(places: readonly Candidate[]): Promise<readonly Candidate[]> {
+  const present = places.filter(({ address }) => existsSync(address.replace('unix://', '')));
+  const listening =
+    present.length > 1
+      ? await (await import('../engine/listeners/first-listening.ts')).firstListening(present)
+      : undefined;
+  return listening === undefined ? [...present, ...places].slice(0, 1) : [listening];
 }
 
 function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {
