@@ -9,6 +9,7 @@ import type { Drilling } from '../../drills/drilling.ts';
 import type { DrillFile } from '../../drills/file/open.ts';
 import { drawDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
+import { requireValidFiles } from '../../stack/valid-files.ts';
 import { isWatched } from '../../stack/verdict.ts';
 import type { Drill, DrillPlan, DrillReport, Seen, Watch } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
@@ -150,8 +151,7 @@ async function programOf({ flags, words, file, projectApps }: DrillOptions, seen
 async function firstSight(watch: Watch, signal: AbortSignal): Promise<Seen> {
   const isInvalid = ({ snapshot }: Seen): boolean => snapshot.engine.problem?.kind === 'usage';
   const seen = await watch.until((now) => isWatched(now.snapshot) || isInvalid(now), readyMs, signal);
-  const problem = seen?.snapshot.engine.problem;
-  if (problem?.kind === 'usage') throw new StackError('usage', problem.message);
+  if (seen !== null) requireValidFiles(seen.snapshot);
   if (seen === null)
     throw new StackError('no-engine', 'there is nothing to drill: no container of a known system was found');
   return seen;

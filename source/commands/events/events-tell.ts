@@ -3,6 +3,7 @@ import type { StackEvent } from '../../base/events.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
+import { requireValidFiles } from '../../stack/valid-files.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import type { Output } from '../logs/logs-output.ts';
 import type { Backlog } from './events-backlog.ts';
@@ -26,6 +27,7 @@ export type TellOptions = {
 export async function tellPast({ monitor, readBacklog, format, output }: Omit<TellOptions, 'ended'>): Promise<number> {
   await monitor.refresh();
   const { snapshot } = viewOf(monitor);
+  requireValidFiles(snapshot);
   const { told, reports } = await readBacklog(snapshot, Date.now());
   monitor.recall(told, (events) => drilledIncidents(reports, events));
   const lines = pastLines(monitor, format);
@@ -40,6 +42,7 @@ export async function tellOn(options: TellOptions & { readonly say: (error: unkn
   monitor.start();
   const begun = await Promise.race([firstEvent(monitor), over]);
   if (begun === undefined) return;
+  requireValidFiles(viewOf(monitor).snapshot);
   try {
     const backlog = await Promise.race([readBacklog(viewOf(monitor).snapshot, begun.at), over]);
     if (backlog === undefined) return;

@@ -9,6 +9,7 @@ import { isOneOff, withReplicaNames } from '../../engine/replicas.ts';
 import { lastLines, type Run } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
+import { requireValidFiles } from '../../stack/valid-files.ts';
 import { type Output, type Progress, type Row, seconds } from './progress.ts';
 
 /** Whether the stack is good by a deeper look than the containers' health; `lines` say what is still missing. */
@@ -17,11 +18,11 @@ export type Ready = () => Promise<{ readonly done: boolean; readonly lines: read
 /** Good means that the monitor's verdict is ok: leaders elected, replicas streaming, Sentinels agreeing. */
 export async function readiness(monitor: Monitor): ReturnType<Ready> {
   monitor.start();
-  const problem = monitor.store.get()?.snapshot.engine.problem;
+  const view = monitor.store.get();
+  if (view === null) return { done: false, lines: [] };
   // Waiting does not correct a mistake in the user's file.
-  if (problem?.kind === 'usage') throw new StackError('usage', problem.message);
-  const report = monitor.store.get()?.report;
-  if (report === undefined) return { done: false, lines: [] };
+  requireValidFiles(view.snapshot);
+  const { report } = view;
   return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };
 }
 

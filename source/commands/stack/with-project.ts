@@ -2,6 +2,7 @@ import { dumped } from '../../actions/operated.ts';
 import { StackError } from '../../base/errors.ts';
 import { openComposeProject } from '../../engine/compose/compose.ts';
 import { whichCluster } from '../../stack/clusters.ts';
+import { requireValidFiles } from '../../stack/valid-files.ts';
 import type { ActionMeans } from '../../systems/kit/types.ts';
 import { openActionMeans } from '../action-means.ts';
 import type { CommandMeans } from '../command-means.ts';
@@ -21,6 +22,7 @@ export async function withProject(
     const opened = await untilAborted(signal, async () => openMeans(given, await projectOf(given)));
     close = opened.close;
     const seen = opened.means.seen();
+    if (seen !== null) requireValidFiles(seen.snapshot);
     const several = seen === null ? null : whichCluster(seen.report, [(await dumped()).system]);
     if (several !== null) throw new StackError('precondition', several);
     return await use(opened.means);

@@ -1,0 +1,32 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { runCli } from '../helpers/cli.ts';
+import { lastingStack } from '../helpers/foreign-stack.ts';
+
+const project = 'invalid-project-file';
+const stack = lastingStack(project, {
+  'compose.yaml': `
+services:
+  cache:
+    image: paws-top/redis:latest
+    network_mode: none
+    stop_signal: SIGKILL
+    entrypoint: [redis-server, --save, ""]
+    healthcheck: { disable: true }
+`,
+});
+const state = mkdtempSync(join(tmpdir(), 'paws-top-invalid-'));
+afterAll(() => rmSync(state, { recursive: true }));
+const run = (...args: readonly string[]) => runCli([...args, '--project', project], { env: { XDG_STATE_HOME: state } });
+
+test('commands report a mistake in the project file, not an absent stack; down works in spite of it', async () => {
+  const folder = await stack.folder();
+  writeFileSync(join(folder, '.paws-top.yaml'), 'services:\n  cache: { pasword: x }\n');
+  for (const args of [['events'], ['events', '--follow'], ['backup', join(state, 'backup.sql')]]) {
+    const { code, stderr } = await run(...args);
+    expect([args, code, stderr]).toEqual([args, 64, expect.stringMatching(/line 2: .*"pasword"/)]);
+  }
+  expect((await run('down')).code).toBe(0);
+});
