@@ -1,10 +1,12 @@
 /** Runs the actions of a proxy against a real process, with a journal in memory. */
-import type { Access, Engine } from '../../source/engine/types.ts';
+
+import type { Access } from '../../source/engine/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { ActionMeans, Seen, SystemUndo } from '../../source/systems/kit/types.ts';
 import type { System } from '../../source/systems/system.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { fakeMeans, seeing } from '../actions/fake-means.ts';
+import { fakeEngine } from './fake-engine.ts';
 import { healthySnapshot, now } from './snapshots.ts';
 
 type Options = { readonly input?: string; readonly signal?: AbortSignal; readonly onJournaled?: () => void };
@@ -57,7 +59,7 @@ export function operate(access: Access) {
         for (const step of steps) {
           const undo = await system.undo?.[step.action]?.();
           if (undo === undefined) throw new Error(`no undo step ${step.action}`);
-          await undo(JSON.parse(JSON.stringify(step)), { engine: {} as Engine, access: [access] });
+          await undo(JSON.parse(JSON.stringify(step)), { engine: await fakeEngine([]).connect(), access: [access] });
         }
         journal.delete(steps);
       }
