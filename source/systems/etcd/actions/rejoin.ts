@@ -157,7 +157,9 @@ async function instead(joiner: Joiner, { means }: Running, work: () => Promise<v
     try {
       await means.cli(['rm', '--force', once]); // what it has acknowledged is on disk
       await means.engine.control.start(container);
-      left = (await means.engine.inspect(container))?.container.state === 'exited';
+      left = (await means.containers()).some(
+        ({ container: { name, state } }) => name === container && state === 'exited',
+      );
     } finally {
       await release({ left });
     }
