@@ -5,10 +5,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Outcome, tellResults } from '../../../source/commands/drill/drill-results.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
 import { defaultFlags } from '../../../source/commands/flags.ts';
+import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
 import { withLimits } from '../../../source/drills/report/expectations.ts';
+import { keepReport } from '../../../source/drills/report/history.ts';
 import { hostLoadOf, type LoadSample, measureHostLoad } from '../../../source/drills/report/host-load.ts';
 import { html } from '../../../source/drills/report/report-html.ts';
 import { junit } from '../../../source/drills/report/report-junit.ts';
+import { createCounters } from '../../../source/metrics/counters.ts';
 import { verdictLines } from '../../../source/ui/drills/drill-result.ts';
 import { inconclusive, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
@@ -19,6 +22,19 @@ describe('a limit of a drill file', () => {
     const report = withLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
     expect(report).toMatchObject({ verdict: 'failed', systems: [{ failures: [expect.any(String)] }] });
     expect(junit([report])).toMatch(/<testcase name="patroni".*\n *<failure/);
+  });
+
+  test('is counted as failed in the metrics', async () => {
+    const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-verdict-')) };
+    onTestFinished(() => rmSync(env.XDG_STATE_HOME, { recursive: true }));
+    const counters = createCounters();
+    const watch = watchDrillReports(env, () => 'shop')(counters.drilled);
+    const now = new Date().toISOString();
+    const report = { ...patroniLeaderKill, startedAt: now, endedAt: now };
+    await keepReport(env, 'shop', withLimits(report, { patroni: { outageMs: 1 } }));
+    await watch.close();
+    const samples = counters.families().find(({ name }) => name === 'drills')?.samples ?? [];
+    expect(samples.filter(([, count]) => count !== 0)).toEqual([[{ result: 'failed' }, 1]]);
   });
 
   test('does not fail an inconclusive drill for what could not be measured', () => {
