@@ -14,6 +14,7 @@ import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { createHolding, Ground, Moved } from './clients/holding.ts';
+import type { createSightings } from './clients/sightings.ts';
 import type { watchEngine } from './engine-watch.ts';
 import { later } from './later.ts';
 
@@ -59,6 +60,9 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
   let seenSince: ReadonlyMap<string, number> = new Map();
   /** When each stranded client was last seen at its former leader. */
   const lastSeen = new Map<string, number>();
+  let sightings: ReturnType<typeof createSightings> | null = null;
+  /** The short pause before the next sample while a client that connects only briefly is about to be confirmed or given up. */
+  let rapidMs: number | null = null;
   let askedAt = -Infinity;
   let holding: Holding | null = null;
   let looked = Promise.resolve();
@@ -97,37 +101,42 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
         holding ??= (await import('./clients/holding.ts')).createHolding();
         const { engine, details = [], view, snapshot, discovered } = look();
         if (view === undefined) return; // stopped
+        rapidMs = null;
         // Without the engine nothing is known, and what was known stays.
         if (engine != null && snapshot !== undefined && view.state === 'connected') {
           await work(holding, { engine, snapshot, details, access: discovered?.access ?? [] });
         }
         const isCheap = engine?.local === true && (snapshot?.containers.length ?? 0) <= fewContainers;
         const isQuick = isCheap && moved.some(({ at }) => performance.now() - at < quickForMs);
-        if (moved.length > 0) again.within(isQuick ? quickMs : againMs);
+        if (moved.length > 0) again.within((isCheap ? rapidMs : null) ?? (isQuick ? quickMs : againMs));
       })
       .catch(failed);
   }
 
   async function sample(by: Holding, ground: Ground): Promise<void> {
+    const { burstMs, burstPauseMs, createSightings, isFollowing } = await import('./clients/sightings.ts');
     const { stranded: all, following } = await by.locate(moved, ground);
     const found = all.filter((one) => heldAs(one) || leading.has(`${one.system} ${one.leader}`));
     const now = performance.now();
     seenSince = new Map(found.map(strandedKey).map((key) => [key, seenSince.get(key) ?? now]));
+    sightings ??= createSightings();
+    const redialling = sightings.add({ stranded: found, following }, now);
     const isSure = (one: Stranded): boolean =>
-      now - (seenSince.get(strandedKey(one)) ?? now) >= passingMs &&
+      (now - (seenSince.get(strandedKey(one)) ?? now) >= passingMs || redialling.includes(one)) &&
       moved.some((move) => isAbout(move, one) && now - move.at >= graceMs);
     const present = found.filter((one) => heldAs(one) || isSure(one)).map((one) => ({ ...heldAs(one), ...one }));
     for (const one of present) lastSeen.set(strandedKey(one), now);
+    const absentMs = (one: Stranded): number => now - (lastSeen.get(strandedKey(one)) ?? now);
     // Without a connection it stays stranded, until it is seen at the leader, has exited or has stayed away.
     const absent = held.flatMap((one) => {
       const leader = moved.find((move) => isAbout(move, one))?.to;
       if (leader === undefined || heldAs(one, present)) return [];
-      const follows = following.some(
-        (at) => at.client === one.client && at.system === one.system && at.leader === leader,
-      );
-      const isAway = now - (lastSeen.get(strandedKey(one)) ?? now) >= awayMs;
-      return follows || isAway || hasExited(one.client) ? [] : [{ ...one, leader }];
+      const isOver = isFollowing({ ...one, leader }, following) || absentMs(one) >= awayMs || hasExited(one.client);
+      return isOver ? [] : [{ ...one, leader }];
     });
+    const isUndecided =
+      absent.some((one) => absentMs(one) >= awayMs - burstMs) || sightings.unconfirmed().some((one) => !heldAs(one));
+    if (isUndecided) rapidMs = burstPauseMs();
     // In a stable order, or the reason that names them would change with every sample.
     hold([...present, ...absent].sort((a, b) => strandedKey(a).localeCompare(strandedKey(b))));
     moved = moved.filter((move) => now - move.at < longestMs || held.some((one) => isAbout(move, one)));
@@ -177,6 +186,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
           moved = [...moved, { system, from: before.name, to, ways: before.ways, at: performance.now() }]
             .map((move) => (move.system === system && move.to === before.name ? { ...move, to } : move))
             .filter((move) => move.from !== move.to);
+          sightings = null;
           again.stop();
           again.within(graceMs - passingMs);
         }

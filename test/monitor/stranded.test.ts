@@ -44,6 +44,14 @@ function watchBackend() {
   return {
     lines,
     isStranded: () => stranded.read().stranded !== undefined,
+    /** One sample each, `ms` apart; null: no connection. */
+    async sampledAt(ms: number, ...samples: readonly (string | null)[]): Promise<void> {
+      for (const peer of samples) {
+        peers = peer === null ? [] : [peer];
+        vi.advanceTimersByTime(ms);
+        await stranded.looked();
+      }
+    },
     async connectedFor(seconds: number, ...to: readonly string[]): Promise<void> {
       peers = to;
       // Each sample also reads this machine's sockets, which is slow on a busy one: few samples, far apart.
@@ -74,4 +82,20 @@ test('a client that stays away for 30 s is no longer stranded', async () => {
   expect(backend.isStranded()).toBe(true);
   await backend.connectedFor(7);
   expect(backend.isStranded()).toBe(false);
+});
+
+const briefly = Array.from({ length: 8 }, () => [former, null]).flat();
+
+test('a client that no two samples in a row see is sampled rapidly, and found', async () => {
+  const backend = watchBackend();
+  await backend.sampledAt(1_200, null, former, null);
+  await backend.sampledAt(40, ...briefly);
+  expect(backend.isStranded()).toBe(true);
+});
+
+test('a client that tries each member in turn is not stranded', async () => {
+  const backend = watchBackend();
+  await backend.sampledAt(1_200, null, leader, former, null);
+  await backend.sampledAt(1_000, ...briefly);
+  expect(backend.lines).toEqual([]);
 });

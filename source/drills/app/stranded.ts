@@ -1,12 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
 import type { Access, Engine } from '../../engine/types.ts';
-import { createHolding } from '../../monitor/clients/holding.ts';
+import { createHolding, type Located } from '../../monitor/clients/holding.ts';
+import { burstMs, burstPauseMs, createSightings, isFollowing } from '../../monitor/clients/sightings.ts';
+import type { Stranded } from '../../stack/snapshot.ts';
 import { strandedKey, strandedWords } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { DrillReport, Seen } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
+import { isFailing } from './judge.ts';
 
 /** Who just tries one member after the other has found the right one by then. */
 const graceMs = 2_500;
@@ -38,10 +41,11 @@ export async function withStranded(
     const holding = createHolding();
     const ground = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
     await redialled;
-    const first = (await holding.stranded(moved, ground)).map(strandedKey);
-    if (first.length === 0) return report;
-    await sleep(graceMs);
-    const still = (await holding.stranded(moved, ground)).filter((one) => first.includes(strandedKey(one)));
+    const locate = () => holding.locate(moved, ground);
+    // Rapid samples are cheap only on a local engine, and worth the wait only if an application is still failing.
+    const isWorthBurst = engine.local && report.apps?.some(isFailing) === true;
+    const [lasting, brief] = await Promise.all([connected(locate), isWorthBurst ? redialling(locate, signal) : []]);
+    const still = [...new Map([...brief, ...lasting].map((one) => [strandedKey(one), one])).values()];
     if (still.length === 0) return report;
     const stranded = await holding.withWrites(still, ground);
     return { ...report, stranded, why: `${report.why} ${strandedWords(stranded).join('. ')}.` };
@@ -49,4 +53,28 @@ export async function withStranded(
     note('paws-top', `whom clients are connected to is not known: ${toProblem(error).message}`);
     return report;
   }
+}
+
+/** The clients that are at a former leader now, and still are after the grace period. */
+async function connected(locate: () => Promise<Located>): Promise<readonly Stranded[]> {
+  const first = (await locate()).stranded.map(strandedKey);
+  if (first.length === 0) return [];
+  await sleep(graceMs);
+  return (await locate()).stranded.filter((one) => first.includes(strandedKey(one)));
+}
+
+/** The clients that connect to a former leader again and again, each time briefly. */
+async function redialling(locate: () => Promise<Located>, signal: AbortSignal): Promise<readonly Stranded[]> {
+  const sightings = createSightings();
+  const start = performance.now();
+  const isOver = () => performance.now() - start >= (sightings.unconfirmed().length > 0 ? 3 * burstMs : burstMs);
+  let found: readonly Stranded[] = [];
+  while (!signal.aborted && !isOver()) {
+    const located = await locate();
+    found = [...found, ...sightings.add(located, performance.now())].filter(
+      (one) => !isFollowing(one, located.following),
+    );
+    await sleep(burstPauseMs());
+  }
+  return found;
 }

@@ -25,7 +25,7 @@ export type Ground = {
   readonly access: readonly Access[];
 };
 
-type Located = {
+export type Located = {
   readonly stranded: readonly Stranded[];
   /** The clients that have a connection to the new leader. */
   readonly following: readonly Pick<Stranded, 'client' | 'system' | 'leader'>[];
@@ -43,7 +43,7 @@ export const unanswered =
 
 /** Looks at who holds on to whom. */
 export function createHolding() {
-  const programs = createPrograms();
+  const programs = createPrograms({ catchesBrief: true });
 
   /** Containers of the stack that are no members, and programs of this machine, each with whom it talks to. */
   async function clientsOf({ engine, snapshot, details }: Ground, isMeant: (peer: string) => boolean) {

@@ -1,0 +1,49 @@
+import { spawn } from 'node:child_process';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { withCures } from '../../../source/drills/app/cures.ts';
+import { withStranded } from '../../../source/drills/app/stranded.ts';
+import type { Access, Engine } from '../../../source/engine/types.ts';
+import type { AppResult, Seen } from '../../../source/systems/kit/drills/types.ts';
+import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
+import { healthySnapshot } from '../../helpers/snapshots.ts';
+import { accessTo } from '../../systems/fake-server.ts';
+
+const snapshot = healthySnapshot();
+const engine = { local: true, list: async () => [] } as unknown as Engine;
+let former: PostgresServer;
+let access: readonly Access[];
+
+beforeAll(async () => {
+  former = await startPostgres({ settings: ['default_transaction_read_only=on'] });
+  const member = { name: 'patroni2', system: 'patroni', container: 'patroni2', aliases: [] } as const;
+  access = [accessTo(former.port, 'patroni', { member })];
+}, 120_000);
+afterAll(() => former.stop());
+
+/** A server that writes ten times a second through a pg.Pool, which closes its connection after each error. Returns the client's name. */
+function startClient(): string {
+  const script = `const pool = new (require("pg").Pool)({ max: 4 });
+    require("net").createServer().listen(0, "127.0.0.1");
+    setInterval(() => pool.query("create table orders()").catch(() => {}), 100);`;
+  const env = { PGHOST: '127.0.0.1', PGPORT: String(former.port), PGUSER: 'postgres', PGPASSWORD: postgresPassword };
+  const child = spawn(process.execPath, ['-e', script], { env, stdio: 'ignore' });
+  onTestFinished(() => void child.kill());
+  return `node (pid ${child.pid})`;
+}
+
+test("a drill's report names a client that connects only briefly, with the advice for node-postgres", async () => {
+  const client = startClient();
+  const figures = { requests: 9, failed: 9, slowestMs: 1, outageMs: null, backMs: null, ownMs: null };
+  const app: AppResult = { app: 'http://127.0.0.1/', ...figures, why: 'status 500' };
+  const systems = patroniLeaderKill.systems.map((one) => ({
+    ...one,
+    leaderBefore: 'patroni2',
+    leaderAfter: 'patroni3',
+  }));
+  const means = { engine, survey: async () => access, ways: access, signal: new AbortController().signal, note() {} };
+  const seen = { snapshot } as Seen;
+  const result = await withCures(await withStranded({ ...patroniLeaderKill, systems, apps: [app] }, seen, means));
+  expect(result.stranded).toMatchObject([{ client, member: 'patroni2' }]);
+  expect(result.cures?.[0]?.text).toMatch(/^node-postgres takes only one host/);
+}, 60_000);
