@@ -66,7 +66,8 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
       if (options === null || ways.length === 0) return;
       const prove = await options.openProof();
       const told = await Promise.all(ways.map(async (way) => [way.member.system, await prove(way)] as const));
-      proofs = Object.fromEntries(told.filter(([, beat]) => beat !== null));
+      // A write that could not be sent does not cancel an earlier one that failed.
+      proofs = { ...proofs, ...Object.fromEntries(told.filter(([, beat]) => beat !== null)) };
     },
     async close(): Promise<void> {
       closed = true;

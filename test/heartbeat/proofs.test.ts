@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import type { Beat } from '../../source/base/heartbeat.ts';
+import type { Discovered } from '../../source/engine/types.ts';
+import { createHeartbeat } from '../../source/monitor/heartbeat.ts';
+import { report } from '../../source/stack/assess.ts';
+import { healthySnapshot } from '../helpers/snapshots.ts';
+import { accessTo } from '../systems/fake-server.ts';
+
+test('only an acknowledged test write cancels one that failed', async () => {
+  const healthy = report(healthySnapshot());
+  const name = healthy.patroni?.leader ?? '';
+  const failed = { member: name, since: 1, why: 'refused' };
+  const acknowledged = { member: name, since: null, why: null };
+  const answers: (Beat | null)[] = [failed, null, acknowledged];
+  const options = { open: null, openProof: async () => async () => answers.shift() ?? null, everywhere: true };
+  const heartbeat = createHeartbeat(
+    options,
+    () => {},
+    () => null,
+  );
+  const access = [accessTo(1, 'patroni', { member: { name, system: 'patroni', container: name, aliases: [] } })];
+  heartbeat.follow({ access } as unknown as Discovered);
+  for (const expected of [failed, failed, acknowledged]) {
+    await heartbeat.prove(healthy);
+    expect(heartbeat.read().heartbeat?.patroni).toEqual(expected);
+  }
+});
