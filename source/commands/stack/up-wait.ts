@@ -15,14 +15,16 @@ import { type Output, type Progress, type Row, seconds } from './progress.ts';
 /** Whether the stack is good by a deeper look than the containers' health; `lines` say what is still missing. */
 export type Ready = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
 
-/** Good means that the monitor's verdict is ok: leaders elected, replicas streaming, Sentinels agreeing. */
+/** Good means that the monitor's verdict is ok: leaders elected, replicas streaming, Sentinels agreeing, a test write acknowledged. */
 export async function readiness(monitor: Monitor): ReturnType<Ready> {
   monitor.start();
   const view = monitor.store.get();
   if (view === null) return { done: false, lines: [] };
   // Waiting does not correct a mistake in the user's file.
   requireValidFiles(view.snapshot);
-  const { report } = view;
+  // A failed test write keeps the verdict from being ok until another one succeeds.
+  if (view.report.verdict.level === 'ok' || view.snapshot.heartbeat !== undefined) await monitor.prove();
+  const { report } = monitor.store.get() ?? view;
   return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };
 }
 
