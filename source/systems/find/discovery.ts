@@ -163,7 +163,6 @@ async function reach(
     servers: config === outer ? await unreadServers(find, outer) : config.servers,
     // A published port or a tunnel is not the address that the certificate was issued for.
     hostNames: [...new Set([...aliases.map(hostOf), 'localhost', '127.0.0.1'])],
-    isShipped: isShipped(details.labels),
   });
   const isSecured = usesTls(policies.own, hasTls);
   const port = (isSecured && settings?.port === undefined ? door?.tlsPort : undefined) ?? door?.port;

@@ -15,15 +15,13 @@ type Subject = {
   /** What its configuration says; `unknown`: it has no container, so PostgreSQL is expected to have TLS once a CA is given. */
   readonly servers: Servers | undefined | 'unknown';
   readonly hostNames: readonly string[];
-  /** PGSSLMODE and PGSSLROOTCERT are meant for the user's own servers, not for the shipped stack. */
-  readonly isShipped?: boolean;
 };
 
 export type MemberPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
 
 /** The policies for a member's own port and for its PostgreSQL, which inherits the member's settings. @throws StackError `usage` */
 export async function memberPolicies(subject: Subject): Promise<MemberPolicies> {
-  const { find, settings, defaults, hasTls, servers, hostNames, isShipped = false } = subject;
+  const { find, settings, defaults, hasTls, servers, hostNames } = subject;
   const found = servers === 'unknown' ? { own: { ca: undefined }, postgres: { ca: undefined } } : servers;
   const forPostgres = (port: 'own' | 'postgres', layers: readonly (SslSettings | undefined)[]) =>
     sslPolicyOf({
@@ -32,7 +30,8 @@ export async function memberPolicies(subject: Subject): Promise<MemberPolicies> 
       settings: layers,
       defaults,
       hostNames,
-      usesLibpqDefaults: !isShipped,
+      // A shell's PGSSLMODE is usually set for a server elsewhere, and must not break a stack of containers.
+      usesLibpqDefaults: servers === 'unknown',
     });
   const plaintext = settings?.tls === false ? ({ sslmode: 'disable' } as const) : undefined;
   async function forOwnPort(): Promise<SslPolicy | undefined> {
