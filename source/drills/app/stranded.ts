@@ -63,12 +63,16 @@ async function connected(locate: () => Promise<Located>): Promise<readonly Stran
   return (await locate()).stranded.filter((one) => first.includes(strandedKey(one)));
 }
 
+/** Fewer than the monitor requires, since an application is known to be failing. Only 3 to 5 % of samples find a `pg.Pool`. */
+const minSightings = 4;
+
 /** The clients that connect to a former leader again and again, each time briefly. */
 async function redialling(locate: () => Promise<Located>, signal: AbortSignal): Promise<readonly Stranded[]> {
-  const sightings = createSightings();
+  const sightings = createSightings(minSightings);
   const start = performance.now();
-  const isOver = () => performance.now() - start >= (sightings.unconfirmed().length > 0 ? 3 * burstMs : burstMs);
   let found: readonly Stranded[] = [];
+  const bursts = (): number => (sightings.unconfirmed().length > 0 ? 4 : found.length === 0 ? 2 : 1);
+  const isOver = (): boolean => performance.now() - start >= bursts() * burstMs;
   while (!signal.aborted && !isOver()) {
     const located = await locate();
     found = [...found, ...sightings.add(located, performance.now())].filter(

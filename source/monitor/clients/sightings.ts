@@ -8,7 +8,7 @@ export const burstMs = 5_000;
 export const burstPauseMs = (): number => 10 + 20 * Math.random();
 
 /** A client that tries each member in turn is seen at the leader at least as often, so this many in a row are no chance. */
-const minSightings = 8;
+const defaultMinSightings = 8;
 const minSpanMs = 1_000;
 
 type Tally = { readonly one: Stranded; readonly count: number; readonly first: number; readonly last: number };
@@ -20,7 +20,7 @@ export const isFollowing = (one: Stranded, following: Located['following']): boo
  * Finds stranded clients that most samples miss. A pool that drops its connection after each error, as node-postgres' does, is
  * connected for a few milliseconds per request.
  */
-export function createSightings() {
+export function createSightings(minSightings = defaultMinSightings) {
   const tallies = new Map<string, Tally>();
   const followers = new Map<string, Located['following'][number]>();
   /** The keys of the tallies that a sample has missed. */
