@@ -43,17 +43,26 @@ export async function okReport(stack = project): Promise<Report> {
 /** Which run of the tests has brought the stack up as this tree has it: nobody changes the tree meanwhile. */
 const broughtUp = join(import.meta.dirname, `../../node_modules/.vite/up-${project}`);
 
+/** A test that kills paws-top between creating and starting a helper container leaves it, and only the next helper would remove it. */
+async function removeUnstartedHelpers(): Promise<void> {
+  const filters = { label: [`paws-top.helper=${project}`], status: ['created'] };
+  for (const { Id } of await docker.listContainers({ all: true, filters })) {
+    await docker.getContainer(Id).remove({ force: true });
+  }
+}
+
 /** The full stack as this tree has it, healthy, whatever was there before: nothing at all included. For `beforeAll`. */
 export async function ensureStack(): Promise<void> {
   const run = inject('run');
   if ((await readFile(broughtUp, 'utf8').catch(() => null)) === run) {
     const { report } = await status();
-    if (report.verdict.level === 'ok' && report.profile === 'full') return;
+    if (report.verdict.level === 'ok' && report.profile === 'full') return removeUnstartedHelpers();
   }
   const { code, stdout, stderr } = await runCli(['up', 'full', '--install', ...ours], { timeoutMs: 590_000 });
   if (code !== 0) throw new Error(`up full --install: exit ${code}\n${stdout}\n${stderr}`);
   await mkdir(dirname(broughtUp), { recursive: true });
   await writeFile(broughtUp, run);
+  await removeUnstartedHelpers();
 }
 
 /**
