@@ -111,7 +111,10 @@ async function planFor(nodes: Nodes, named: string | null, candidate: string | n
   const linked = claims.flatMap(({ node, claim }) => (claim?.link === 'up' ? [{ node, offset: claim.offset }] : []));
   const target = linked.sort((a, b) => b.offset - a.offset)[0]?.node;
   if (target === undefined)
-    throw new StackError('rejected', `${candidate ?? 'no replica'} does not follow ${master.member.name}`);
+    throw new StackError(
+      'rejected',
+      `${candidate === null ? 'no replica follows' : `${candidate} does not follow`} ${master.member.name}`,
+    );
   return { masterName, master, target, others: replicas.filter((node) => node !== target) };
 }
 
