@@ -17,14 +17,19 @@ export const aboutText = ({ does, more }: Command): string =>
 /** All commands with their flags: a screenful or two. */
 export function helpText(): string {
   const all = [
-    { left: 'paws-top', does: 'the full screen; without a terminal, one report', flags: screenFlags, name: null },
+    {
+      left: 'paws-top',
+      does: 'open the full-screen monitor; without a terminal, print one report',
+      flags: screenFlags,
+      name: null,
+    },
     ...Object.entries(commands).map(([name, command]) => ({ ...command, left: usageOf(name, command), name })),
   ];
   const width = Math.max(...all.map(({ left }) => left.length));
   const typed = (flags: readonly (keyof Flags)[], name: string | null) =>
     flags.map((flag) => `[${flagLine(flag, name).typed}]`);
   return [
-    'paws-top: is the highly available stack healthy? etcd, Patroni/PostgreSQL, Redis with Sentinel',
+    'paws-top: monitor and test the failover of etcd, Patroni/PostgreSQL and Redis with Sentinel',
     '',
     ...all.flatMap(({ left, does, flags, name }) => [
       `  ${left.padEnd(width)}  ${does}`,
@@ -35,7 +40,7 @@ export function helpText(): string {
     '',
     `Exits: status ${exitsText(commands.status?.exits ?? {})}`,
     `       drill ${exitsText(commands.drill?.exits ?? {})}`,
-    '       the others 0 done, 1 failed, 69 no engine, 130 interrupted; a wrong word or flag 64',
+    '       other commands 0 done, 1 failed, 69 no engine, 130 interrupted; 64 wrong usage',
     'More: paws-top help COMMAND',
   ].join('\n');
 }
@@ -51,7 +56,7 @@ export function commandHelp(name: string | null): string | null {
     '',
     ...table(command.flags.map((flag) => flagLine(flag, name))),
     ...(command.flags.length > 0 ? [''] : []),
-    ...wrapped(`Everywhere: ${globalFlags.map((flag) => flagText(flag, null)).join(' ')}`.split(' '), columns),
+    ...wrapped(`Global flags:${globalFlags.map((flag) => flagText(flag, null)).join(' ')}`.split(' '), columns),
     ...wrapped(`Exits: ${exitsText(command.exits)}, 64 wrong usage`.split(' '), columns),
     '',
     ...command.examples.map((example) => `  ${example}`),

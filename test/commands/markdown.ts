@@ -31,7 +31,7 @@ export const commandsMarkdown = (): string =>
   [
     '| command | does |',
     '| --- | --- |',
-    '| `paws-top` | the full screen; without a terminal, one report |',
+    '| `paws-top` | open the full-screen monitor; without a terminal, print one report |',
     ...Object.entries(commands).map(
       ([name, command]) => `| [\`${usageOf(name, command)}\`](#${name}) | ${cell(command.does)} |`,
     ),

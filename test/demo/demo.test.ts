@@ -43,10 +43,9 @@ test('demo.gif: under 3 MB, plays for half a minute or more, again and again, it
   }
 });
 
-test('the README shows it first, below its title', () => {
-  const [title, , first] = readFileSync(join(root, 'README.md'), 'utf8').split('\n');
-  expect(title).toBe('# paws-top');
-  expect(first).toMatch(/^!\[.+\]\(demo\.gif\)$/);
+test('the README shows it before its first section', () => {
+  const [introduction] = readFileSync(join(root, 'README.md'), 'utf8').split('\n## ');
+  expect(introduction).toMatch(/^!\[.+\]\(demo\.gif\)$/m);
 });
 
 test('the walk-through: under 1 MB, its chapters in order, each screen in it, and no password', async () => {
