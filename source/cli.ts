@@ -11,17 +11,17 @@ import { anythingLeft } from './drills/journal/left-behind.ts';
 import type { Monitor } from './monitor/types.ts';
 import type { JournalEntry, Watch } from './systems/kit/drills/types.ts';
 
-/** sysexits.h: EX_USAGE, EX_UNAVAILABLE; 130 as a shell tells of SIGINT. */
+/** 64 and 69 are EX_USAGE and EX_UNAVAILABLE from sysexits.h; 130 is the shell's code for SIGINT. */
 const exit = { done: 0, failed: 1, usage: 64, noEngine: 69, interrupted: 130 } as const;
 const env = process.env;
-/** How this program is started again. */
+/** The command line that starts another instance of this program. */
 const program = [process.execPath, process.argv[1] ?? ''];
-/** For one report: a busy machine takes its time. */
+/** Probe timeout for one-off reports, generous enough for a busy machine. */
 const patientMs = 2_000;
 const say = (line: string): void => void process.stderr.write(`paws-top: ${line}\n`);
 const screenful = process.stdin.isTTY === true && process.stdout.isTTY === true;
 
-/** Dispatches to a command or the screen. Everything heavy is imported where it is needed, not before. */
+/** Dispatches to a command or the terminal UI. Heavy modules are imported lazily. */
 async function main(argv: readonly string[]): Promise<number> {
   if (argv[0] === 'completion' && argv[1] === '--') {
     const { lookupIn, offer } = await import('./commands/completion.ts');
@@ -67,7 +67,7 @@ function bare(): { command: null; words: readonly string[]; flags: Flags } {
   return { command: null, words: [], flags: defaultFlags };
 }
 
-/** The first frame comes before the clients are loaded: a person sees at once that something happens. */
+/** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
 async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<number> {
   const [{ runScreen }, { screenMeans }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
@@ -85,7 +85,7 @@ async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<numb
   return code;
 }
 
-/** The screen on a recording; without a terminal, or for JSON, one report of it. */
+/** Replays a recording in the terminal UI; without a terminal or with `--json`, prints one report instead. */
 async function replay(flags: Flags, [name]: readonly string[]): Promise<number> {
   if (name === undefined) throw new StackError('usage', 'replay takes a FILE that `paws-top record` wrote, or "demo"');
   if (flags.json || !screenful) return report({ ...flags, from: name }, []);
@@ -119,7 +119,7 @@ async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
     .finally(() => monitor.stop());
 }
 
-/** Who can't have a stack can still see what there would be to see. */
+/** If no container engine is available, prints the error and offers to replay the demo recording. */
 async function withoutEngine(error: unknown, flags: Flags): Promise<number> {
   if (!screenful || toProblem(error).kind !== 'no-engine') throw error;
   const code = await fail(error);
@@ -133,7 +133,7 @@ async function down(flags: Flags): Promise<number> {
   return down({ ...changing(flags), volumes: flags.volumes, openMeans: movingMeans(flags) });
 }
 
-/** What moving leaders takes; connected when there are any that have to. */
+/** Returns a function that opens the dependencies for a switchover; it is called only if a leader has to move. */
 function movingMeans(flags: Flags) {
   return async (project: string) => {
     const { openActionMeans } = await import('./commands/action-means.ts');
@@ -143,7 +143,7 @@ function movingMeans(flags: Flags) {
   };
 }
 
-/** A command that is given everything that changing or examining takes. */
+/** Wraps a lazily loaded command and passes it the shared command dependencies. */
 const withMeans =
   (load: () => Promise<(means: CommandMeans) => Promise<number>>) =>
   async (flags: Flags, words: readonly string[]): Promise<number> => {
@@ -180,7 +180,7 @@ const metrics = withMeans(async () => (await import('./commands/metrics/metrics.
 const backup = withMeans(async () => (await import('./commands/stack/backup.ts')).backup);
 const restore = withMeans(async () => (await import('./commands/stack/restore.ts')).restore);
 
-/** A monitor for drills: it asks twice as often as the screen's, with a deadline that a busy machine keeps. */
+/** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
 async function drillWatch(flags: Flags): Promise<Watch> {
   const { watchOf } = await import('./commands/drill/ground.ts');
   return watchOf(
@@ -226,7 +226,7 @@ async function logs(flags: Flags, words: readonly string[]): Promise<number> {
   return (await import('./commands/logs/logs.ts')).logs(means);
 }
 
-/** What the commands that change the stack need. */
+/** Returns the shared options of commands that change the stack. Throws with `--read-only`. */
 function changing(flags: Flags) {
   refuseReadOnly(flags);
   return {
@@ -240,7 +240,7 @@ function changing(flags: Flags) {
   };
 }
 
-/** The project that `up` is about; undefined where only Compose can say. */
+/** Returns the project name for `up`; undefined if only Compose can determine it. */
 function projectOf(flags: Flags): string | undefined {
   return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
 }
@@ -251,7 +251,7 @@ async function keys(flags: Flags): Promise<number> {
   return exit.done;
 }
 
-/** A monitor, loaded when there is something to watch. */
+/** Lazily imports and opens a monitor. */
 async function watching(flags: Flags, how: Watching = {}): Promise<Monitor> {
   return (await import('./commands/open-monitor.ts')).openMonitor({ flags, env, ...how });
 }
@@ -266,14 +266,14 @@ function version(): string {
   return (found as { version: string }).version;
 }
 
-/** Resolves when the text is out, or nobody reads any more. */
+/** Resolves when the text has been written or the reader has closed the stream. */
 function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return new Promise((resolve) => stream.write(text, () => resolve()));
 }
 
 async function fail(error: unknown): Promise<number> {
   const { kind, message, cause } = toProblem(error);
-  // Commands to run stand on lines of their own; nothing may stick to the last one when it is pasted.
+  // Multi-line messages end in a command to paste, so put the cause on its own line.
   const gap = message.includes('\n') ? '\n' : ' ';
   const why = cause === null || message.includes(cause) ? '' : `${gap}(${cause})`;
   const trace = kind === 'internal' && error instanceof Error ? `${error.stack}\n` : '';
@@ -282,11 +282,11 @@ async function fail(error: unknown): Promise<number> {
   return kind === 'no-engine' || kind === 'not-permitted' ? exit.noEngine : exit.failed;
 }
 
-// A client library's use of old Node functions is no news for who runs this, and would be drawn over the screen.
+// Deprecation warnings from client libraries are of no use to the user and would be drawn over the UI.
 process.noDeprecation = true;
 
-// `paws-top status | head -1` is no error: what was read was enough; nor is a terminal that was closed, while what was broken is
-// still to be undone. Other errors are thrown unless somebody tells of them.
+// Ignore a closed pipe (`paws-top status | head -1`) and a closed terminal: injected faults must still be undone.
+// Other errors are thrown unless another listener handles them.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     const isGone = error.code === 'EPIPE' || (error.code === 'EIO' && stream.isTTY);

@@ -3,16 +3,16 @@ import { log } from './log.ts';
 import { type Address, nameOf, settings } from './settings.ts';
 
 /**
- * Runs statements on the one PostgreSQL that accepts writes, wherever it is now. The hosts are asked themselves: this
- * works with and without Patroni, and a leader that is not writable yet is not taken for one.
+ * Runs statements on the current PostgreSQL primary. It queries each host directly, which works with or without Patroni
+ * and skips a leader that is not writable yet.
  */
 
 const timeouts = { connectionTimeoutMillis: 1000, query_timeout: 3000, keepAlive: true };
-/** A failover takes longer than any request should wait: a second look covers a switchover, no more. */
+/** The retries cover a switchover only: a failover takes longer than any request should wait. */
 const attempts = 3;
 const pauseMs = 300;
 
-/** The statement itself is at fault (syntax, data, constraint): another server would say the same. */
+/** SQLSTATE classes of errors in the statement (data, constraint, syntax): retrying on another server is useless. */
 const statementFault = /^(22|23|42)/;
 
 interface Primary {
@@ -35,7 +35,7 @@ async function mustBeWritable(server: pg.Client | pg.Pool): Promise<void> {
   if (rows[0]?.writable !== true) throw new Error('read-only');
 }
 
-/** Resolves with the address when that server accepts writes, else rejects. */
+/** Resolves with the address if that server accepts writes; rejects otherwise. */
 async function askWritable(address: Address): Promise<Address> {
   const client = new pg.Client(optionsFor(address));
   client.on('error', () => {});
@@ -53,14 +53,14 @@ async function find(): Promise<Primary> {
     throw new Error(`none of ${settings.postgres.hosts.map(nameOf).join(', ')} accepts writes`);
   });
   const pool = new pg.Pool({ ...optionsFor(address), max: 4, idleTimeoutMillis: 30_000 });
-  // An idle connection that breaks is replaced at the next use; without a listener it would end the process.
+  // The pool replaces a broken idle connection on next use; an unhandled error event would crash the process.
   pool.on('error', () => {});
   log(`postgres: writing to ${nameOf(address)}`);
   primary = { host: nameOf(address), pool };
   return primary;
 }
 
-/** One search at a time, shared by all who wait for it. */
+/** Returns the primary, discovering it if necessary. Concurrent callers share one discovery. */
 function current(): Promise<Primary> {
   if (primary !== null) return Promise.resolve(primary);
   search ??= find().finally(() => {
@@ -76,7 +76,7 @@ function forget(lost: Primary, why: Error): void {
   void lost.pool.end().catch(() => {});
 }
 
-/** Statements must bear being repeated: an attempt whose answer was lost may have taken effect. */
+/** Statements must be idempotent: they are retried, and an attempt whose response was lost may have taken effect. */
 export async function query<Row extends pg.QueryResultRow>(text: string, values: unknown[] = []): Promise<Row[]> {
   for (let attempt = 1; ; attempt++) {
     let used: Primary | null = null;

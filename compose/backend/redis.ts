@@ -3,8 +3,8 @@ import { log } from './log.ts';
 import { type Address, nameOf, settings } from './settings.ts';
 
 /**
- * A connection to the Redis master: the one that a Sentinel names, or the plain address where no Sentinel answers.
- * The client's own retries and queues are off, so that a failover is a quick miss and not a stalled request.
+ * Connects to the Redis master reported by a Sentinel, or to the configured host if no Sentinel responds. Client
+ * retries and queues are disabled, so a failover causes a quick cache miss instead of a stalled request.
  */
 
 const options = {
@@ -17,7 +17,7 @@ const options = {
   maxRetriesPerRequest: 0,
   retryStrategy: () => null,
 };
-/** While there is no master, a connection is tried this often and not by every request. */
+/** Minimum interval between connection attempts while there is no master. */
 const pauseMs = 500;
 
 interface Master {
@@ -81,7 +81,7 @@ function current(): Promise<Master> {
   return search;
 }
 
-/** One try on the master; a failure, or a master that became a replica, makes the next call look again. */
+/** Tries once on the master. After an error (such as a demoted master), the next call rediscovers the master. */
 export async function withRedis<T>(use: (client: Redis) => Promise<T>): Promise<T> {
   const used = await current();
   try {

@@ -9,7 +9,7 @@ import { startTraffic, traffic, trafficMetrics } from './traffic.ts';
 const bodyLimit = 16 * 1024;
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
-/** An answer that is the caller's fault. */
+/** A client error, answered with HTTP 400. */
 class BadRequest extends Error {}
 
 function send(response: ServerResponse, status: number, body: unknown, headers: Record<string, string> = {}): void {
@@ -34,7 +34,7 @@ async function nameFrom(request: IncomingMessage): Promise<string> {
   return name.trim().slice(0, 200);
 }
 
-/** 200 means that this process serves; what it can reach is in the body. A restart would not bring a database back. */
+/** Always returns 200, with the database status in the body: restarting this process would not fix a database. */
 async function health(response: ServerResponse): Promise<void> {
   const [db, cache] = await Promise.all([postgres.check(), redis.check()]);
   const status = db.writable && cache.reachable ? 'ok' : 'degraded';
@@ -75,7 +75,7 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     stopTraffic();
     server.close();
     redis.close();
-    // Whatever still hangs on a dead database must not keep the process.
+    // Requests that hang on a dead database must not keep the process alive.
     setTimeout(() => process.exit(0), 2000).unref();
     void postgres.close().finally(() => process.exit(0));
   });

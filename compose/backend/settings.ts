@@ -1,11 +1,11 @@
-/** What the environment says, with defaults that fit a run outside a container. */
+/** Settings come from environment variables; the defaults suit running outside a container. */
 
 export interface Address {
   host: string;
   port: number;
 }
 
-/** `a:1,b:2` as addresses; an empty string is none. */
+/** Parses a list such as `a:1,b:2`; an empty string gives an empty list. */
 function addresses(text: string, defaultPort: number): Address[] {
   return text
     .split(',')

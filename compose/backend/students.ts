@@ -22,7 +22,7 @@ async function ensureTable(): Promise<void> {
   tableExists = true;
 }
 
-/** The id is made here, so that a repeated attempt is the same student and not a second one. */
+/** Generates the id client-side, so that a retried insert does not create a duplicate student. */
 export async function enrol(name: string, generated = false): Promise<Student> {
   await ensureTable();
   const [student] = await query<Student>(
@@ -35,7 +35,7 @@ export async function enrol(name: string, generated = false): Promise<Student> {
   return student;
 }
 
-/** Read through the cache; without Redis it is merely slower. */
+/** Reads through the Redis cache and falls back to PostgreSQL when Redis is unavailable. */
 export async function read(id: string): Promise<{ student: Student | null; cache: 'hit' | 'miss' }> {
   const cached = await withRedis((client) => client.get(keyOf(id))).catch(() => null);
   if (cached !== null) return { student: JSON.parse(cached), cache: 'hit' };
@@ -45,7 +45,7 @@ export async function read(id: string): Promise<{ student: Student | null; cache
   return { student: student ?? null, cache: 'miss' };
 }
 
-/** Keeps what the generated traffic leaves behind small. */
+/** Deletes generated students older than one hour to keep the table small. */
 export async function forgetGenerated(): Promise<void> {
   await query(`delete from students where generated and enrolled_at < now() - interval '1 hour'`);
 }

@@ -1,6 +1,6 @@
 import { enrol, forgetGenerated, read } from './students.ts';
 
-/** A gentle load of our own, so that there is something to watch: one enrolment for every three reads. */
+/** Generates a light background load, so that there is traffic to monitor: one write for every three reads. */
 
 const recent: string[] = [];
 const recentMax = 50;
@@ -8,7 +8,7 @@ const cleanEvery = 500;
 
 export const traffic = { ok: 0, failed: 0, skipped: 0 };
 
-/** The same for Prometheus. */
+/** Formats the traffic counters in the Prometheus text format. */
 export const trafficMetrics = (): string =>
   [
     '# HELP backend_requests_total Requests that the application sent itself; skipped: the one before still hung.',
@@ -29,7 +29,7 @@ async function step(count: number): Promise<void> {
   if (recent.length > recentMax) recent.shift();
 }
 
-/** Requests per second; 0 starts nothing. A request that is due while one is under way is left out, never queued. */
+/** `rate` is in requests per second; 0 disables traffic. A request is skipped if the previous one is still running. */
 export function startTraffic(rate: number): () => void {
   if (rate === 0) return () => {};
   let busy = false;

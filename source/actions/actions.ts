@@ -6,14 +6,14 @@ import { namesOf } from '../systems/kit/actions/targets.ts';
 import type { Action, ActionMeans, ActionProgress, Actions, Given, Preview } from '../systems/kit/types.ts';
 
 export type ActionsOptions = {
-  /** Those that are always there, once they are loaded. */
+  /** Returns the built-in actions, once they have been loaded. */
   readonly table: () => readonly Action[];
   readonly open: () => Promise<{ readonly means: ActionMeans; readonly close: () => Promise<void> }>;
-  /** Those of the compose file's profiles. */
+  /** Loads the actions for the compose file's profiles. */
   readonly more: (means: ActionMeans) => Promise<readonly Action[]>;
-  /** Why nothing may be changed now, a sentence; null: it may. */
+  /** Returns a sentence explaining why changes are blocked right now, or null if they are allowed. */
   readonly obstacle: (means: ActionMeans) => Promise<string | null>;
-  /** Puts it on the timeline. */
+  /** Adds an event to the timeline. */
   readonly tell: (text: string, subject: string | null, level: StackEvent['level']) => void;
   /** Epoch ms. */
   readonly now: () => number;
@@ -21,10 +21,10 @@ export type ActionsOptions = {
 
 type How = Parameters<Actions['start']>[1];
 
-/** What asks the whole stack twice as often as the screen is let go when nobody has needed it for so long. */
+/** Idle time after which the connection is closed; while open, it polls the stack twice as often as the UI does. */
 const idleMs = 30_000;
 
-/** Actions as the screen drives them: one at a time, each told to the timeline. Nothing is connected before it is asked for. */
+/** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
 export function createActions({ table, open, more, obstacle, tell, now }: ActionsOptions): Actions {
   let others: readonly Action[] = [];
   let opened: ReturnType<typeof open> | null = null;
@@ -34,7 +34,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   let users = 0;
   let idle: NodeJS.Timeout | undefined;
 
-  /** Connects for as long as somebody needs it, and a while longer. */
+  /** Runs `use` with a shared connection, which stays open until it has been idle for `idleMs`. */
   async function withMeans<T>(use: (means: ActionMeans) => Promise<T>): Promise<T> {
     clearTimeout(idle);
     users += 1;
@@ -55,14 +55,14 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   function letGo(): void {
     const mine = opened;
     opened = null;
-    mine?.then(({ close }) => close()).catch(() => {}); // it was only looked at
+    mine?.then(({ close }) => close()).catch(() => {}); // safe to ignore: the connection was only used for reading
   }
   const change = (parts: Partial<ActionProgress>): void => {
     const now = progress.get();
     if (now !== null) progress.publish({ ...now, ...parts });
   };
 
-  /** From the first word on the timeline to the last; never rejects. */
+  /** Runs the action and logs its start, steps and result to the timeline. Never rejects. */
   async function perform(action: Action, how: How, signal: AbortSignal): Promise<void> {
     const subject = how.targets.length === 1 ? (how.targets[0]?.member ?? how.targets[0]?.name ?? null) : null;
     const what = `${action.label.toLowerCase()} ${namesOf(how.targets)}`.trim();
@@ -89,7 +89,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     }
   }
 
-  /** What it works on, when that is still what the person has seen. @throws StackError `precondition` */
+  /** Returns the action's input if the preview the user confirmed is still valid. @throws StackError `precondition` */
   async function granted(
     connected: ActionMeans,
     action: Action,

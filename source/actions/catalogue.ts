@@ -6,7 +6,7 @@ import { rollingRestart } from './rolling-restart.ts';
 import { freezeActions } from './stack-freeze.ts';
 import { upDownActions } from './stack-up-down.ts';
 
-/** Every action there is, but for those that a compose file's profiles make. In the order of menus. */
+/** Loads all actions in menu order, except those generated from the compose file's profiles. */
 export async function openCatalogue(): Promise<readonly Action[]> {
   const all = await operated();
   const own = nearestFirst(all).map(({ actions }) => actions);

@@ -6,8 +6,8 @@ import type { Connection, Connections } from '../systems/kit/console-types.ts';
 import { nearestFirst, type Operated, operated } from './operated.ts';
 
 /**
- * What applications connect with so that they follow a leader which moves: first from this machine, then from containers on
- * the stack's network. Pure.
+ * Returns connection strings that let applications follow the leader across failovers: first those for this machine,
+ * then those for containers on the stack's network. Pure.
  */
 export function connectionStrings(
   systems: readonly Operated[],
@@ -26,7 +26,7 @@ export function connectionStrings(
   return [...told.flatMap(({ here }) => here), ...told.flatMap(({ inside }) => inside)];
 }
 
-/** Without the members of other clusters: a client that is told of both would write to either. */
+/** Drops the members of other clusters: a client given the hosts of two clusters could write to either. */
 const waysWithin = ({ access, containers }: Ways, { clusters = [] }: Report, name: string): Ways => ({
   containers,
   access: access.filter(({ member }) => {
@@ -40,7 +40,7 @@ const calledAfter =
   (cluster: string) =>
   (string: Connection): Connection => ({ ...string, title: `${plain(cluster)} · ${string.title}` });
 
-/** Lists what was known at the last `refresh`; the first takes a connection to the engine. */
+/** `list` returns the connection strings as of the last `refresh`. The first `refresh` connects to the engine. */
 export function createConnections(means: {
   readonly survey: () => Promise<Ways>;
   readonly report: () => Report | null;
@@ -52,7 +52,7 @@ export function createConnections(means: {
     list() {
       if (known === null) return [];
       const report = means.report();
-      // Once a poll and not once a frame.
+      // Recompute once per poll, not once per rendered frame.
       if (made?.known !== known || made.report !== report) {
         made = { known, report, list: connectionStrings(known.systems, known.ways, report) };
       }

@@ -1,11 +1,11 @@
 import { type ConsoleCommand, leaveShell } from '../systems/kit/actions/console.ts';
 
-/** Programs looked for in a container, the better of two first. */
+/** Shells to search for in a container, most preferred first. */
 export const shells = ['bash', 'zsh', 'ash', 'sh'] as const;
 
 /**
- * The engine's command line for a console. `-e NAME` takes the value from the client's own environment, so that no secret is
- * in `ps`. Ctrl+P, Ctrl+Q, which shells need, would leave it: what leaves it is put on keys that nothing else needs.
+ * Builds the docker or podman arguments for a console. `-e NAME` reads the value from the CLI's environment, which
+ * keeps secrets out of `ps`. The detach keys are remapped because shells need the default Ctrl+P, Ctrl+Q.
  */
 export const execArgv = (container: string, { argv, env }: Pick<ConsoleCommand, 'argv' | 'env'>): readonly string[] => [
   'exec',
@@ -17,7 +17,7 @@ export const execArgv = (container: string, { argv, env }: Pick<ConsoleCommand, 
 ];
 const detachKeys = 'ctrl-@,ctrl-@';
 
-/** A shell; `['busybox', 'sh']` where that is all there is. */
+/** Builds the command for a shell; `shell` is `['busybox', 'sh']` if the image has no other shell. */
 export const shellCommand = (shell: readonly string[]): ConsoleCommand => ({
   argv: shell,
   env: {},

@@ -9,19 +9,19 @@ import { until } from '../systems/kit/until.ts';
 import { execArgv, shellCommand, shells } from './console-command.ts';
 import { operated } from './operated.ts';
 
-/** What consoles work with; connected when the first one is opened. */
+/** Dependencies of the consoles, connected when the first console is opened. */
 export type ConsoleMeans = {
   readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
-  /** Members and the ways to them, surveyed anew at each call, and all containers. */
+  /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
   readonly survey: () => Promise<{
     readonly access: readonly Access[];
     readonly containers: readonly ContainerDetails[];
   }>;
-  /** `docker` or `podman`, told of the engine that has this container. */
+  /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
   readonly toolsFor: (containerId: string) => { readonly cli: Run; readonly interactive: RunInteractive };
 };
 
-/** Consoles in containers, by the engine's own command line, which knows all about terminals. */
+/** Opens consoles in containers through the docker or podman CLI, which takes care of terminal handling. */
 export function createConsoles(open: () => Promise<ConsoleMeans>): Consoles {
   return {
     async find(kind, subject) {
@@ -53,7 +53,7 @@ async function checkCli(cli: Run): Promise<void> {
   }
 }
 
-/** @throws StackError `not-running`, with what to do about it */
+/** Returns `details` if the container is running. @throws StackError `not-running`, with a hint on how to fix it */
 function runningOf(name: string, details: ContainerDetails | undefined): ContainerDetails {
   const state = details?.container.state ?? 'missing';
   if (details !== undefined && state === 'running') return details;
@@ -106,7 +106,7 @@ async function commandFor(
   );
 }
 
-/** What can be run in a container: by its shell in one go; where there is none, by trying. */
+/** Detects the shell and the `wanted` programs in a container: with one script, or without a shell by running each. */
 async function programsIn(
   id: string,
   wanted: readonly string[],
@@ -127,7 +127,7 @@ async function programsIn(
   );
   return { shell: null, found: new Set(there.flat()) };
 }
-/** 126 and 127: it could not be run. */
+/** Exit codes 126 and 127 mean that the program could not be executed. */
 const noSuchProgram = 126;
 
 function consoleOf(
@@ -139,7 +139,7 @@ function consoleOf(
   const { id, startedAt } = details.container;
   const title = `${command.name} on ${name}`;
 
-  /** Why the container is not what it was; null: it is. Gone for good or back already, the console went with it. */
+  /** Describes how the container ended or restarted (either closes the console); null if it is unchanged. */
   const gone = async (): Promise<string | null> => {
     const now = await engine.inspect(id);
     if (now === null) return 'was removed';
@@ -151,13 +151,13 @@ function consoleOf(
 
   const end = async (exitCode: number, tookMs: number): Promise<ConsoleEnd> => {
     if (exitCode === 0) return { said: null, unread: command.leave === '' };
-    // The client is told of the end of its process before the engine knows of that of the container.
+    // The CLI sees its process exit before the engine reports that the container has stopped.
     const patience = { everyMs: 50, deadlineMs: exitCode === killed ? 1_500 : 0, what: 'the container to end' };
     const why = await until(gone, patience).catch(() => null);
     if (why !== null) return { said: `${title} ended: the container ${why}`, unread: false };
     const ended = `${title} ended with exit status ${exitCode}`;
     if (command.ownStatus) return { said: ended, unread: true };
-    // A shell ends with the status of what was typed last, unless nobody can have typed anything.
+    // A shell exits with the status of the last command, so report it only if the user had no time to type one.
     return tookMs < hastyMs ? { said: ended, unread: true } : { said: null, unread: false };
   };
 
@@ -176,6 +176,6 @@ function consoleOf(
     },
   };
 }
-/** 128 + SIGKILL. */
+/** Exit code of a killed process: 128 + SIGKILL. */
 const killed = 137;
 const hastyMs = 1_000;

@@ -7,7 +7,7 @@ import { previewAway, type Taking, takeAway } from './container-away.ts';
 
 const base = { scope: 'container', system: null, many: true, ask: null } as const;
 
-/** Null where it is in one of these states, else what it is. */
+/** Builds an availability check that returns null if the container is in one of `states`, or else the reason. */
 export function onlyWhile(states: readonly ContainerState[]) {
   return (target: Target, seen: Seen): string | null => {
     const state = containerRow(target, seen)?.state ?? 'missing';
@@ -16,7 +16,7 @@ export function onlyWhile(states: readonly ContainerState[]) {
   };
 }
 
-/** The engine takes a container's name where it takes its id. */
+/** Returns the target's container name, which the engine API accepts in place of an id. */
 export const nameOf = ({ container, name }: Target): string => container ?? name;
 const call = (what: string) => (target: Target) => [`POST /containers/${nameOf(target)}/${what}`];
 
@@ -46,13 +46,13 @@ const pause: Taking = {
   done: 'paused',
 };
 
-/** An action of those that take containers away. */
+/** Builds `preview` and `run` for an action that stops, pauses or restarts containers. */
 const taken = (taking: Taking): Pick<Action, 'preview' | 'run'> => ({
   preview: (given) => previewAway(taking, given),
   run: (running) => takeAway(taking, running),
 });
 
-/** What brings containers back: nobody is missed meanwhile, so one after the other, each awaited. */
+/** Builds `preview` and `run` for start or unpause. These cause no downtime; each target is awaited until healthy. */
 function brought(what: 'start' | 'unpause', done: string): Pick<Action, 'preview' | 'run'> {
   return {
     preview: async ({ targets }: Given) =>
@@ -66,7 +66,7 @@ function brought(what: 'start' | 'unpause', done: string): Pick<Action, 'preview
     async run(running: Running) {
       const { targets, means, say, signal } = running;
       const since = Date.now();
-      // At once: an etcd or a Patroni that starts alone waits for the others.
+      // Start all targets before waiting: an etcd or Patroni member that starts alone waits for its peers.
       for (const target of targets) {
         signal.throwIfAborted();
         await means.engine.control[what](nameOf(target));

@@ -8,14 +8,14 @@ import type { Given, Preview, Running, Seen, Target } from '../systems/kit/types
 import { effectsOf } from './container-effects.ts';
 import { type Operated, operated } from './operated.ts';
 
-/** How containers are taken away, or through a restart, one after the other. */
+/** An operation that takes containers down, or restarts them, one at a time. */
 export type Taking = Away & {
-  /** What is sent for one of them. */
+  /** Returns the API calls or commands for one target, as shown in the preview. */
   readonly literal: (target: Target, given: Pick<Given, 'seen' | 'means'>) => readonly string[];
   readonly does: (target: Target, running: Running) => Promise<void>;
-  /** `stopped`, `restarted`. */
+  /** Past participle for messages, such as `stopped` or `restarted`. */
   readonly done: string;
-  /** `restarts`, told as it begins, where one has to wait for it. */
+  /** Progress text logged when a slow operation starts, such as `restarts`. */
   readonly begins?: string;
 };
 
@@ -46,14 +46,14 @@ const leadershipIn =
   (name: string): Leadership | undefined =>
     all.find(({ system }) => system === name)?.leadership;
 
-/** Of the system that whoever is in there leads; null: it leads none. */
+/** Returns the leadership operations of the system that the target's member leads; null if it is not a leader. */
 function ledBy(target: Target, seen: Seen, all: readonly Operated[]): Leadership | null {
   const member = memberBehind(target, seen);
   const leadership = member === null ? undefined : leadershipIn(all)(member.system);
   return leadership !== undefined && leadership.leader(seen.report) === member?.name ? leadership : null;
 }
 
-/** `without`: who can't take over, `before`: who goes through a restart first. Empty: nobody can, or nobody leads. */
+/** Switchover commands; empty without a leader or candidate. `without` cannot take over; `before` restart first. */
 function handOverLiterals(
   { leader: leaderOf, heirs, nextHeir, literal }: Leadership,
   { without, before }: { readonly without: readonly string[]; readonly before: readonly string[] },
@@ -65,7 +65,7 @@ function handOverLiterals(
   return leader === null || candidate === undefined ? [] : literal({ leader, candidate }, seen);
 }
 
-/** One after the other, in the order of who is missed least; stops between two when it is asked to. */
+/** Applies the operation to one target at a time, least disruptive first. An abort stops it between targets. */
 export async function takeAway(taking: Taking, running: Running): Promise<string> {
   const { targets, choice, signal, say, means } = running;
   if (choice === leaveIt.id) return leftAlone;

@@ -5,7 +5,7 @@ import { leaveIt } from '../systems/kit/preview.ts';
 import type { Choice, Preview, Seen, Target } from '../systems/kit/types.ts';
 import type { Operated } from './operated.ts';
 
-/** Who is concerned and what stops for how long when these go, and the ways to go on. */
+/** Describes the impact of taking the targets down (affected members, downtime) and the choices offered to the user. */
 export function effectsOf(
   away: Away,
   targets: readonly Target[],
@@ -44,7 +44,7 @@ function systemEffects(
   all: readonly Operated[],
 ): Told {
   const { report } = seen;
-  // Those that come back one by one are never away together.
+  // Members that restart one at a time are never down simultaneously.
   const together = away.passing ? names.slice(0, 1) : names;
   const broken = breaks(answering(system, seen).filter((name) => !together.includes(name)).length, away, seen);
   if (broken !== null) {

@@ -6,7 +6,7 @@ import type { Action, Given, Preview, Seen, Target } from '../systems/kit/types.
 import { nameOf, onlyWhile } from './container-actions.ts';
 import { previewAway, type Taking, takeAway } from './container-away.ts';
 
-/** Loaded when it is needed: the table is there from the first frame on. */
+/** Imported lazily, because the action table is loaded before the first frame is drawn. */
 const composing = () => import('../systems/kit/actions/by-compose.ts');
 
 const composeWords = (service: string): readonly string[] => [
@@ -24,7 +24,7 @@ const recreate: Taking = {
   async does(target, { means, seen, signal }) {
     const words = composeWords(serviceOf(target, seen) ?? target.name);
     const { byCompose, reachesFurther } = await composing();
-    // With `--no-deps` Compose notes that it depends on nobody, for which the next `up` makes it anew: only where others are at stake.
+    // `--no-deps` makes the next `up` recreate this container, so use it only if other containers would be affected.
     const alone = (await reachesFurther(means, words, nameOf(target))) ? ['--no-deps'] : [];
     await byCompose(means, [...words, ...alone], { what: `recreating ${target.name}`, signal });
   },
@@ -32,7 +32,7 @@ const recreate: Taking = {
   begins: 'is recreated',
 };
 
-/** As the engine's own program is called; the calls are the same. */
+/** Returns the name of the engine's CLI; both take the same arguments. */
 const program = ({ snapshot }: Seen): string => (snapshot.engine.version?.startsWith('Podman') ? 'podman' : 'docker');
 
 const remove: Taking = {

@@ -7,7 +7,7 @@ import { leaveIt } from '../systems/kit/preview.ts';
 import type { Preview } from '../systems/kit/types.ts';
 import { systemCalled } from '../systems/systems.ts';
 
-/** Services of members that have their data in the container itself, so that it goes with it. */
+/** Returns the services that keep their data in the container instead of a volume, and lose it on removal. */
 export const dataInside = (
   containers: readonly ContainerDetails[],
   { inherits = false }: { readonly inherits?: boolean } = {},
@@ -17,11 +17,11 @@ export const dataInside = (
     .map(({ container }) => container.replica ?? container.service ?? container.name)
     .toSorted();
 
-/** Those that take writes themselves. */
+/** Whether the container runs a system that accepts and stores writes itself. */
 const hasData = (details: ContainerDetails): boolean =>
   systemCalled(recognise(details) ?? '')?.writes?.ledger !== undefined;
 
-/** Says whose data goes; Enter then does nothing. */
+/** Adds a data loss warning for the `lost` services, which makes cancelling the default choice. */
 export function tellingLoss(preview: Preview, lost: readonly string[]): Preview {
   if (lost.length === 0) return preview;
   const [has, its] = lost.length === 1 ? ['has', 'its'] : ['have', 'their'];

@@ -8,11 +8,11 @@ export type Operated = Operations & {
   readonly system: Name;
   readonly title: string;
   readonly standsOn: readonly Name[];
-  /** Who may lead is known from its data alone where none of it runs. */
+  /** Whether the system stores data. If all its members are down, only their data shows which one may lead. */
   readonly holdsData: boolean;
 };
 
-/** How each system is operated, in the order of the list; loaded with the menus. */
+/** Loads the operations of every system, in registry order. They are loaded together with the menus. */
 export const operated = (): Promise<readonly Operated[]> =>
   Promise.all(
     Object.entries<System>(systems).map(async ([system, { title, standsOn = [], writes, operations }]) => ({
@@ -24,11 +24,11 @@ export const operated = (): Promise<readonly Operated[]> =>
     })),
   );
 
-/** What applications talk to, before what only that stands on. */
+/** Sorts the systems that applications use before the systems that they depend on. */
 export const nearestFirst = (all: readonly Operated[]): readonly Operated[] =>
   all.toSorted((a, b) => Number(b.standsOn.length > 0) - Number(a.standsOn.length > 0));
 
-/** What `backup` writes and `restore` reads: of the first system that has such a thing. */
+/** Returns the dump operations used by `backup` and `restore`, from the first system that supports dumps. */
 export async function dumped(): Promise<Dump & { readonly system: Name }> {
   const [first] = (await operated()).flatMap(({ system, dump }) => (dump === undefined ? [] : [{ system, ...dump }]));
   if (first === undefined) throw new StackError('internal', 'no system has a dump');

@@ -8,13 +8,13 @@ import { restart } from './container-actions.ts';
 import { previewAway, type Taking, takeAway } from './container-away.ts';
 import type { Operated } from './operated.ts';
 
-/** Containers, as it is what people mean: Patroni and its Postgres, on whatever the image is made of. */
+/** Restarts whole containers, as users expect: this covers both Patroni and its PostgreSQL, with any image. */
 const taking: Taking = { ...restart, always: true };
 
 const all = (system: System, seen: Seen): readonly Target[] =>
   (seen.report[system]?.members ?? []).map(({ name }) => memberTarget(system, name, seen));
 
-/** It is done only to a cluster that is whole: each of its members is the others' reserve. */
+/** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
 function notWhole(system: System, seen: Seen): string | null {
   const cluster = seen.report[system] ?? null;
   if (cluster === null) return 'the stack has none';
@@ -31,7 +31,7 @@ async function preview({ system, title }: Whose, given: Given): Promise<Preview>
   if (why !== null) return refusal(`${title} is not whole: ${why}`);
   const targets = all(system, given.seen);
   const shown = await previewAway(taking, { ...given, targets });
-  // Leadership is always handed over first here; what could break is only told of a lone member.
+  // A rolling restart always switches over first; only a single-member cluster gets a downtime warning.
   const anyway = shown.choices.some(({ id }) => id === 'handover') ? 'handover' : 'go';
   return { ...shown, choices: [{ id: anyway, label: 'restart one by one' }] };
 }

@@ -2,7 +2,7 @@ import type { ComposeProject } from '../engine/compose/compose.ts';
 import { profilesOf } from '../engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 
-/** Services that every profile has. */
+/** Returns the core services: those that belong to every profile. */
 export function coreOf({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
   const profiles = profilesOf(file);
   const always = file.services.filter(
@@ -12,8 +12,8 @@ export function coreOf({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<stri
 }
 
 /**
- * What runs of services that not every profile has; nothing, where no service is in all. Once the others lead, it stops before
- * them: had all to stop at once, one of these would take over in the last moment.
+ * Returns the running containers of non-core services; empty if there is no core. They are stopped before the core,
+ * once the core holds leadership: if all stopped at once, one of them could take over at the last moment.
  */
 export function besideCore(
   containers: readonly ContainerDetails[],

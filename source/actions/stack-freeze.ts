@@ -7,10 +7,10 @@ import type { Action, Given, Preview, Running, Seen } from '../systems/kit/types
 import { operated } from './operated.ts';
 import { untilAllWell } from './stack-well.ts';
 
-/** Clients before servers, and Sentinels before Redis, which they would fail over; etcd, whom Patroni needs, last. */
+/** Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. */
 const order: readonly ContainerRow['role'][] = [null, 'backend', ...systemNames.toReversed()];
 
-/** Those of the stack in this state, as they are best frozen. */
+/** Returns the stack's containers in the given state, sorted into pause order. */
 const inState = (state: ContainerRow['state'], { report }: Seen): readonly ContainerRow[] =>
   report.containers
     .filter((row) => row.state === state)
@@ -60,7 +60,7 @@ async function freeze({ means, seen, say, signal }: Running): Promise<string> {
 async function thaw(running: Running): Promise<string> {
   const { means, seen, say } = running;
   const rows = inState('paused', means.seen() ?? seen).toReversed();
-  // Not stopped in between: half a stack is worse than a whole one.
+  // Ignore aborts here: a half-resumed stack is worse than a fully resumed one.
   for (const { name } of rows) await means.engine.control.unpause(name);
   say(`${plural(rows.length, 'container')} resumed`);
   await untilAllWell(running, Date.now());

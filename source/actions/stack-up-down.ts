@@ -10,12 +10,12 @@ import { untilAllWell } from './stack-well.ts';
 
 const downWords = ['down', '--remove-orphans'] as const;
 
-/** Loaded when it is needed: the table is there from the first frame on. */
+/** Imported lazily, because the action table is loaded before the first frame is drawn. */
 const composing = () => import('../systems/kit/actions/by-compose.ts');
 
 const base = { scope: 'stack', system: null, many: false, ask: null } as const;
 
-/** Those that exist and do not run, by what is sent to them, and services whose containers are gone. */
+/** Returns the stopped containers to `start`, and the services whose missing containers Compose must `make`. */
 function stopped({ report }: Seen): { readonly start: readonly ContainerRow[]; readonly make: readonly string[] } {
   const start = report.containers.filter(({ state }) => ['exited', 'created', 'dead'].includes(state));
   const make = report.containers.flatMap(({ state, service }) =>
@@ -40,7 +40,7 @@ function previewUp({ seen }: Given): Preview {
 async function up(running: Running): Promise<string> {
   const { means, seen, say, signal } = running;
   const { start, make } = stopped(means.seen() ?? seen);
-  // At once: an etcd or a Patroni that starts alone waits for the others.
+  // Start all containers before waiting: an etcd or Patroni member that starts alone waits for its peers.
   for (const container of start) {
     signal.throwIfAborted();
     await means.engine.control.start(container.name);
@@ -54,12 +54,12 @@ async function up(running: Running): Promise<string> {
   return `${plural(start.length + make.length, 'container')} started, everything is ok`;
 }
 
-/** What ends observe, which holds the stack's network. Its `metrics` then ends by itself. */
+/** Returns commands that remove the observe containers, which hold the stack's network. `metrics` then exits itself. */
 async function endOfObserve({ engine, project }: ActionMeans): Promise<readonly (readonly string[])[]> {
   const names = (await engine.list())
     .filter(({ container, labels }) => container.project === observerOf(project) && observerLabel in labels)
     .map(({ container }) => container.name)
-    .sort(); // the engine's order varies, and a preview that differs is asked for again
+    .sort(); // the engine's order varies, and a changed preview needs another confirmation
   return names.length === 0 ? [] : ['stop', 'rm'].map((verb) => [verb, ...names]);
 }
 

@@ -2,10 +2,10 @@ import { StackError } from '../base/errors.ts';
 import type { Running } from '../systems/kit/types.ts';
 import { operated } from './operated.ts';
 
-/** Containers start, a leader is elected, replicas stream, and a TILT of 30 s ends. */
+/** Long enough for containers to start, a leader election, replicas to stream, and Sentinel's 30 s TILT mode to end. */
 const okDeadlineMs = 180_000;
 
-/** Resolves when the verdict is ok on what was seen since (epoch ms). @throws StackError `timeout`, with what is still wrong */
+/** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
 export async function untilAllWell({ means, signal }: Running, since: number): Promise<void> {
   const dazed = (await operated()).flatMap(({ asleep }) => asleep?.dazed ?? []);
   const patience = { deadlineMs: okDeadlineMs, what: 'everything is ok', signal };

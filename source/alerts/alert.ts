@@ -9,51 +9,51 @@ import { isWritable } from '../stack/writable.ts';
 import { systemNames } from '../systems/by-system.ts';
 
 /**
- * Incidents that a person takes for one: those that drag each other along, and those that come again at once. It outlives the
- * process, which the incidents do not. Times are epoch ms.
+ * A group of incidents that an operator would regard as one: cascading failures and immediate recurrences. Unlike
+ * incidents, alerts are persisted across restarts of this process. Times are epoch ms.
  */
 export type Alert = {
   readonly id: string;
   readonly parts: readonly Part[];
   readonly from: number;
-  /** When it was first and last looked at. */
+  /** When the alert was first detected (`noticedAt`) and last evaluated (`seenAt`). */
   readonly noticedAt: number;
   readonly seenAt: number;
   readonly level: Level;
   readonly levelSince: number;
-  /** The worst that it was since the last message, and why. */
+  /** The worst level since the last notification, and the reasons for it. */
   readonly peak: Level;
   readonly reasons: readonly string[];
-  /** What the receiver takes it to be; null: it knows nothing of it. */
+  /** The level last sent to the receiver; null if nothing has been sent yet. */
   readonly told: Level | null;
   readonly cause: { readonly text: string; readonly by: string | null; readonly at: number } | null;
   readonly members: readonly string[];
   readonly outages: Readonly<Partial<Record<Part, Outage>>>;
-  /** How often it has come. */
+  /** How many times the problem has occurred. */
   readonly times: number;
   readonly unwellMs: number;
-  /** For so long nobody looked while it went on: what ended meanwhile seems longer by up to that. */
+  /** Time during the alert in which nothing was monitoring; durations may be overstated by up to this much. */
   readonly unwatchedMs: number;
 };
 
-/** `since`: null: writes are taken. `lostMs`: as in an incident; null: nobody looked. */
+/** Write downtime. `since` is null while writes are accepted. `lostMs` is the data loss window; null if not measured. */
 type Outage = { readonly since: number | null; readonly longestMs: number; readonly lostMs: number | null };
 
 export type News = { readonly event: 'opened' | 'updated' | 'closed'; readonly alert: Alert };
 export type Seen = Pick<View, 'report' | 'incidents'>;
 
-/** What follows from a cause has shown by then, and a late answer has come. */
+/** Delay before notifying, so that knock-on failures can appear and slow responses can arrive. */
 const gatherMs = 5_000;
-/** What comes again within this time has not been over. */
+/** A problem that recurs within this time continues the same alert. */
 const quietMs = 15_000;
-/** Most of what gets better is over soon after, which is told then. */
+/** Delay before reporting an improvement: most are soon followed by a full recovery, which is reported instead. */
 const betterMs = 120_000;
-/** While a member starts, the verdict may be ok for a moment. */
+/** Shorter ok periods do not count as a recovery: the verdict can be ok briefly while a member starts. */
 const flickerMs = 1_000;
 const mostMembers = 50;
 const mostReasons = 5;
 
-/** The alerts after one more look, and what is to be told of them. Pure. */
+/** Updates the alerts with a new poll and returns them with the notifications that are due. Pure. */
 export function alertsAfter(
   before: readonly Alert[],
   seen: Seen,
@@ -63,7 +63,7 @@ export function alertsAfter(
   const isBlind = all.length > 0 && all.every(({ system }) => system === 'engine');
   const alerts: Alert[] = [];
   const news: News[] = [];
-  // A late answer shortly before is not the beginning of what has a cause.
+  // Drop recovered, unsent alerts about slow responses: they are not the start of an incident with a known cause.
   const hasCause = seen.incidents.some(({ to, cause }) => to === null && cause !== null);
   const kept = hasCause
     ? before.filter((one) => one.told !== null || one.level !== 'ok' || certainSince(one) !== null)
@@ -84,7 +84,7 @@ export function alertsAfter(
   return { alerts, news };
 }
 
-/** The same after a time in which nobody looked. */
+/** Returns the alert adjusted for a gap in monitoring that ends at `now`. */
 export const resumed = (alert: Alert, now: number): Alert => ({
   ...alert,
   seenAt: now,
@@ -93,7 +93,7 @@ export const resumed = (alert: Alert, now: number): Alert => ({
 
 const isOver = ({ level, levelSince, seenAt }: Alert): boolean => level === 'ok' && seenAt - levelSince >= quietMs;
 
-/** Since when it is more than late answers; null: it may be just that. */
+/** When the alert was confirmed by a cause or an outage; null if it may be nothing more than slow responses. */
 function certainSince({ cause, outages, noticedAt }: Alert): number | null {
   if (cause !== null) return Math.max(cause.at, noticedAt);
   return Object.values(outages).some(({ longestMs }) => longestMs > 0) ? noticedAt : null;
@@ -106,7 +106,7 @@ function dueOf(alert: Alert): News['event'] | null {
   return level !== told && seenAt - levelSince >= (ranks[level] > ranks[told] ? gatherMs : betterMs) ? 'updated' : null;
 }
 
-/** A part that is not well belongs to what has just begun, or to what drags it along; else it is news of its own. */
+/** Adds an unhealthy component to an alert that just began or covers a component it depends on; else opens a new one. */
 function withPart(alerts: readonly Alert[], part: Part, now: number): readonly Alert[] {
   if (alerts.some(({ parts }) => parts.includes(part))) return alerts;
   const host = alerts.find(
@@ -148,7 +148,7 @@ function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Ale
     ...(isPeak ? { peak: level, reasons: textsOf(reasons) } : {}),
     seenAt: now,
     level,
-    // A clock that was put back must not hold back what is due.
+    // If the clock was set back, that must not delay a notification that is due.
     levelSince: level === alert.level ? Math.min(alert.levelSince, now) : now,
     members: [...alert.members, ...reasons.flatMap(({ member }) => member ?? [])],
     times: alert.times + (wasWell && level !== 'ok' && now - alert.levelSince >= flickerMs ? 1 : 0),
@@ -159,7 +159,7 @@ function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Ale
 function withIncidents(alert: Alert, { incidents, report }: Seen): Alert {
   const own = incidents.filter(({ system, to }) => alert.parts.includes(system) && (to ?? Infinity) > alert.noticedAt);
   const first = own.find(({ cause }) => cause !== null && cause.system === undefined);
-  // After a restart the first incident is a later one.
+  // After this process restarts, the first known incident is not the original one, so keep the existing cause.
   const latest = alert.cause?.at ?? (alert.told === null ? Infinity : alert.noticedAt);
   const outages = systemNames.flatMap((system) => {
     if (!alert.parts.includes(system)) return [];
@@ -177,7 +177,7 @@ function withIncidents(alert: Alert, { incidents, report }: Seen): Alert {
   };
 }
 
-/** Incidents time it exactly; one that began before this process did is timed by the reports. */
+/** Updates an outage from the incidents' exact times, or from the reports if it began before this process started. */
 function outageAfter(
   known: Outage | undefined,
   writable: readonly (boolean | null)[],

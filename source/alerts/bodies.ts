@@ -8,11 +8,11 @@ const json = (value: unknown): Body => ({
   text: JSON.stringify(value),
 });
 
-/** A message as each service takes it, with nothing in it that the service would read as markup. */
+/** Formats a message for each service, so that none of its text is interpreted as markup. */
 export const bodies: Readonly<Record<HttpReceiver['kind'], (message: Message) => Body>> = {
   webhook: json,
 
-  // The body is the message (docs.ntfy.sh/publish). From ntfy 2.16 on, one with the same sequence id replaces the one before.
+  // The body is the message (docs.ntfy.sh/publish). Since ntfy 2.16, it replaces one with the same sequence id.
   ntfy: ({ title, text, level, incident }) => ({
     headers: {
       'content-type': 'text/plain; charset=utf-8',
@@ -24,7 +24,7 @@ export const bodies: Readonly<Record<HttpReceiver['kind'], (message: Message) =>
     text,
   }),
 
-  // Links and mentions are made of &, < and > (api.slack.com, Formatting text).
+  // Escape &, < and >, which Slack uses for links and mentions (api.slack.com, Formatting text).
   slack: ({ title, text }) =>
     json({
       text: `${title}\n${text}`.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
@@ -32,7 +32,7 @@ export const bodies: Readonly<Record<HttpReceiver['kind'], (message: Message) =>
       unfurl_links: false,
     }),
 
-  // A TextBlock would be read as Markdown, a TextRun is not (Adaptive Cards 1.2).
+  // Use TextRun, because a TextBlock would be parsed as Markdown (Adaptive Cards 1.2).
   teams: ({ title, text }) => {
     const body = [title, ...text.split('\n')].map((line, index) => ({
       type: 'RichTextBlock',

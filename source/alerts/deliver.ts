@@ -7,24 +7,24 @@ import type { Message } from './message.ts';
 import { createProxyAgent, findProxy } from './proxy.ts';
 import type { HttpReceiver, Receiver } from './receivers.ts';
 
-/** `why` never quotes the receiver's address or free text from its answer. `again`: it has not taken the message, and may later. */
+/** A failed delivery. `why` never quotes the receiver's URL or free text from its response. `again` means retryable. */
 export type Failure = { readonly why: string; readonly again: boolean; readonly afterMs?: number };
 
 export type Attempt = {
   readonly env: NodeJS.ProcessEnv;
   readonly deadlineMs: number;
-  /** The receiver has all of the message, and has not said yet whether it takes it. */
+  /** Called when the whole message has been sent but the receiver has not yet accepted or rejected it. */
   readonly onHanded: () => void;
 };
 
-/** One attempt; null: it was taken. */
+/** Makes one delivery attempt. Resolves with null if the receiver accepted the message. */
 export const deliver = (receiver: Receiver, message: Message, attempt: Attempt): Promise<Failure | null> =>
   receiver.kind === 'command' ? run(receiver.command, message, attempt) : post(receiver, message, attempt);
 
-/** Slack's error codes are shorter. */
+/** Maximum length of an error body to read; all of Slack's error codes are shorter. */
 const maxErrorLength = 100;
 
-/** Only the head of the response is read, and the error code in the body of Slack's. */
+/** Posts the message. Reads only the response status and headers, plus the error code in the body for Slack. */
 async function post(receiver: HttpReceiver, message: Message, attempt: Attempt): Promise<Failure | null> {
   const { kind, url, headers } = receiver;
   const target = new URL(url);
@@ -81,13 +81,13 @@ async function post(receiver: HttpReceiver, message: Message, attempt: Attempt):
   });
 }
 
-/** No word of the message gets into the command line. */
+/** Runs the notify command. The message goes through stdin and environment variables, never the command line. */
 function run(command: string, message: Message, { env, deadlineMs, onHanded }: Attempt): Promise<Failure | null> {
   const { event, level, title, text } = message;
   return new Promise((resolve) => {
     const child = spawn(command, {
       shell: true,
-      detached: true, // a group of its own: what it has started ends with it
+      detached: true, // own process group, so that a timeout also kills its children
       stdio: ['pipe', 'ignore', 'ignore'],
       env: { ...env, PAWS_EVENT: event, PAWS_LEVEL: level, PAWS_TITLE: title, PAWS_TEXT: text },
     });
@@ -102,7 +102,7 @@ function run(command: string, message: Message, { env, deadlineMs, onHanded }: A
     child.on('spawn', onHanded);
     child.on('error', ({ code }: NodeJS.ErrnoException) => end({ why: code ?? 'not started', again: true }));
     child.on('exit', (code, signal) => end(code === 0 ? null : { why: `exit ${code ?? signal}`, again: true }));
-    child.stdin.on('error', () => {}); // it need not read
+    child.stdin.on('error', () => {}); // the command does not have to read stdin
     child.stdin.end(`${JSON.stringify(message)}\n`);
   });
 }

@@ -1,14 +1,15 @@
-/** What a receiver's HTTP response means for a message. Its text is never quoted, because it may repeat the secret URL. */
+/** Classifies a receiver's HTTP response. The response text is never quoted, because it may contain the secret URL. */
 import type { Failure } from './deliver.ts';
 import type { HttpReceiver } from './receivers.ts';
 
 type Kind = HttpReceiver['kind'];
 
-/** The message itself is refused, or the address is gone for good (RFC 9110, 15.5). Retrying would hold up later messages. */
+/** The message is rejected or the URL is permanently gone (RFC 9110, 15.5). Retrying would delay later messages. */
 const permanent = [400, 410, 413, 415, 422];
 /**
- * From these services the following also need a person to act. A webhook or an ntfy server of one's own may answer 404 during a
- * deployment. Slack: api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
+ * Further statuses that are permanent for each service, because an operator must act. A self-hosted webhook or ntfy
+ * server may return 404 during a deployment. Slack:
+ * api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
  */
 const permanentAt: Readonly<Record<Kind, readonly number[]>> = {
   slack: [401, 403, 404],
@@ -47,14 +48,14 @@ type Response = {
   readonly retryAfter: string | undefined;
   /** The beginning of the body, if it was read. */
   readonly body: string;
-  /** Names the proxy if that may have written the response, as it can without TLS; otherwise empty. */
+  /** Names the proxy if the response may have come from it, which is possible without TLS; otherwise empty. */
   readonly route: string;
 };
 
-/** null: the message was accepted. */
+/** Returns the delivery failure, or null if the message was accepted. */
 export function classifyResponse(kind: Kind, { status, retryAfter, body, route }: Response): Failure | null {
   if (status < 300) return null;
-  // It would take the secret header elsewhere.
+  // Following a redirect would send the secret header to another URL.
   if (status < 400) return { why: `HTTP ${status}, and redirects are not followed`, again: false };
   const code = body.trim();
   const slackCause = kind === 'slack' ? slackCauses.get(code) : undefined;

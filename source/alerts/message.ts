@@ -6,7 +6,7 @@ import type { Level } from '../stack/report.ts';
 import { clean } from '../text/text.ts';
 import type { News } from './alert.ts';
 
-/** The contract of a webhook's body and a command's input; README.md has the fields. */
+/** The public schema of the webhook body and of the notify command's stdin. README.md documents the fields. */
 export type Message = {
   readonly schema: 1;
   readonly id: string;
@@ -84,7 +84,7 @@ function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs 
   return reason === undefined ? recovered : `${recovered} (was: ${headlineOf(reason)})`;
 }
 
-/** A reason without the explanation after its colon, which is no longer true. One word before a colon is a name, and stays. */
+/** Strips the now outdated explanation after a reason's colon. A single word before a colon is a name, and is kept. */
 function headlineOf(reason: string): string {
   const parts = reason.split(': ');
   const headline = parts.findIndex((part) => part.includes(' '));

@@ -16,7 +16,7 @@ import type { Receiver } from './receivers.ts';
 export type NotifierOptions = Pick<OutboxOptions, 'say'> & {
   readonly store: Store;
   readonly env: NodeJS.ProcessEnv;
-  /** null: the one that is found. */
+  /** null means the auto-discovered project. */
   readonly project: string | null;
   readonly cluster: string | null;
   readonly signal: AbortSignal;
@@ -25,14 +25,14 @@ export type NotifierOptions = Pick<OutboxOptions, 'say'> & {
 const outboxName = 'outbox.json';
 const deadlineMs = 30_000;
 const lookMs = 1_000;
-/** On a busy machine first answers are late, which is no trouble of the stack. */
+/** Grace period after startup: on a busy machine the first responses are slow even though the stack is healthy. */
 const firstAnswersMs = 10_000;
-/** An open alert is on disk as it was so long ago at most; a change of its level at once. */
+/** Open alerts are saved to disk at least this often; a change of level is saved immediately. */
 const keepMs = 5_000;
 
 /**
- * Tells one receiver of incidents until it is aborted. Of several processes with the same receiver one does, and the next takes
- * over when that one ends. @throws StackError `precondition` where the state directory can't be written
+ * Sends incident alerts to one receiver until aborted. If several processes share a receiver, one sends and another
+ * takes over when it exits. @throws StackError `precondition` if the state directory is not writable
  */
 export async function notify(receiver: Receiver, options: NotifierOptions): Promise<void> {
   const { store, env, say, signal } = options;
@@ -74,7 +74,7 @@ export async function notify(receiver: Receiver, options: NotifierOptions): Prom
 const gistOf = (alerts: readonly Alert[]): string =>
   JSON.stringify(alerts.map(({ level, cause, outages }) => [level, cause, outages]));
 
-/** null: aborted before. */
+/** Waits for the lock that makes this process the receiver's only sender. Returns null if aborted first. */
 async function awaitTurn(
   receiver: Receiver,
   { store, env, project, cluster, say, signal }: NotifierOptions,
@@ -101,7 +101,7 @@ async function awaitTurn(
   return null;
 }
 
-/** Version 0.1.0 kept one queue for all engines. The first notifier moves it to its own, so that each message is sent once. */
+/** Migrates the queue that version 0.1.0 shared among all engines. The first notifier takes it, to avoid duplicates. */
 async function adoptLegacyQueue(legacy: string, folder: string): Promise<void> {
   const [from, to] = [join(legacy, outboxName), join(folder, outboxName)];
   if (!existsSync(from) || existsSync(to)) return;

@@ -7,11 +7,11 @@ import type { Alert } from './alert.ts';
 import type { Failure } from './deliver.ts';
 import type { Message } from './message.ts';
 
-/** One file has both, so that no crash finds an alert told and its message not queued. */
+/** Alerts and queue share one file, so that a crash cannot leave an alert marked as sent without its queued message. */
 type Kept = { readonly version: 1; readonly alerts: readonly Alert[]; readonly queue: readonly Message[] };
 
 export type Outbox = {
-  /** What was open when the process before ended. */
+  /** The alerts that were open when the previous process exited. */
   readonly left: readonly Alert[];
   keep(alerts: readonly Alert[], messages: readonly Message[]): void;
   close(): Promise<void>;
@@ -25,13 +25,13 @@ export type OutboxOptions = {
 
 const mostQueued = 200;
 const pauseMs = { first: 1_000, most: 30_000, asked: 300_000 };
-/** A refusal comes sooner: a receiver that has had a message for so long is working on it. */
+/** A rejection arrives faster than this, so a receiver that takes longer is assumed to be processing the message. */
 const workingMs = 250;
 
-/** The messages for one receiver, on disk before they are sent, and sent in their order. */
+/** Opens the persistent queue for one receiver. Messages are saved to disk first and then sent oldest first. */
 export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Outbox> {
   let { alerts, queue } = await read(path, say);
-  /** Is not on disk meanwhile: after a crash it would be sent twice. */
+  /** The message the receiver is processing. It is left out of the file, so that a crash does not send it twice. */
   let handed: Message | null = null;
   let saved = Promise.resolve();
   let isUnsaved = false;
@@ -42,7 +42,7 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
     saved = saved.then(async () => {
       const kept: Kept = { version: 1, alerts, queue: queue.filter((one) => one !== handed) };
       const trouble = await writePrivately(path, JSON.stringify(kept)).then(() => null, toProblem);
-      // A full disk is a time to be told of trouble, not to fall silent.
+      // Keep sending from memory: alerts matter most when the disk is full.
       if (trouble !== null && !isUnsaved) say(`its queue is kept in memory only: ${trouble.message}`, 'warning');
       isUnsaved = trouble !== null;
     });

@@ -5,7 +5,7 @@ import { isDecodable } from './receivers.ts';
 
 export type HttpProxy = { readonly variable: string; readonly url: URL | null };
 
-/** null: connect directly. A `url` of null: the variable does not hold a valid one. */
+/** Returns null for a direct connection. `url` is null if the variable does not hold a valid proxy URL. */
 export function findProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null {
   const firstSet = (...names: readonly string[]): string | undefined =>
     names.flatMap((name) => [name, name.toUpperCase()]).find((name) => env[name]?.trim());
@@ -14,7 +14,7 @@ export function findProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null
   const exclusions = env[firstSet('no_proxy') ?? '']?.toLowerCase().split(/[\s,]+/) ?? [];
   if (exclusions.some((entry) => entry !== '' && isExcluded(target, entry))) return null;
   const value = env[variable]?.trim() ?? '';
-  // We do not speak SOCKS. Such a variable is meant for other programs, and a direct connection may work.
+  // SOCKS is not supported. Such a variable is meant for other programs, and a direct connection may work.
   if (/^socks/i.test(value) && value.includes('://')) return null;
   const parsed = URL.parse(value.includes('://') ? value : `http://${value}`);
   const url = parsed !== null && isUsable(parsed) ? parsed : null;

@@ -1,7 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import type { ReceiverKind } from '../commands/flag-table.ts';
 
-/** All but its kind may be a secret. */
+/** An alert destination. Every field except `kind` may contain a secret. */
 export type Receiver = { readonly kind: 'command'; readonly command: string } | HttpReceiver;
 export type HttpReceiver = {
   readonly kind: Exclude<ReceiverKind, 'command'>;
@@ -10,8 +10,8 @@ export type HttpReceiver = {
 };
 
 /**
- * From the environment, else from what the project's file has under `notify`.
- * @throws StackError `usage`, without a word of the value
+ * Reads a receiver's settings from the environment, or else from `notify` in the project's config file.
+ * @throws StackError `usage`; the message never includes the configured value
  */
 export async function receiverOf(
   kind: ReceiverKind,
@@ -39,7 +39,7 @@ export async function receiverOf(
   return { kind, url: parsed.href, headers: { [name]: value } };
 }
 
-/** Node decodes user and password for each request, and throws where it can't. */
+/** Whether the text is validly percent-encoded. Node decodes URL credentials on each request and throws otherwise. */
 export function isDecodable(text: string): boolean {
   try {
     decodeURIComponent(text);

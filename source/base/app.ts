@@ -1,23 +1,23 @@
-/** An application that is asked all through a drill, as people say it: by HTTP, or by a command that ends with 0. */
+/** An application that is health-checked throughout a drill, by an HTTP request or a command that must exit with 0. */
 export type App =
   | {
       readonly url: string;
       readonly method?: string;
       readonly headers?: Readonly<Record<string, string>>;
       readonly body?: string;
-      /** Left out: any below 400. */
+      /** Expected HTTP status; if absent, any status below 400. */
       readonly status?: number;
-      /** What the answer has to have in it. */
+      /** Text that the response body must contain. */
       readonly text?: string;
-      /** Nobody has named it: where it is not well before a drill, that goes on without it. */
+      /** The app was auto-discovered. If it is unhealthy before a drill, the drill runs without it. */
       readonly found?: true;
     }
   | { readonly command: string };
 
-/** Reports a problem, and the key that has it. */
+/** Reports a validation error, optionally with the offending key. */
 type Fail = (problem: string, key?: string) => never;
 
-/** A URL, an application with more to it, or a list of both. `fail` is told what is wrong, as the end of a sentence. */
+/** Parses a URL, an app object, or a list of either. Calls `fail` with a sentence fragment if the value is invalid. */
 export function appsIn(value: unknown, fail: Fail): readonly App[] {
   if (value === undefined || value === null) return [];
   return (Array.isArray(value) ? value : [value]).map((one: unknown) => appIn(one, fail));
@@ -44,7 +44,7 @@ function appIn(value: unknown, fail: Fail): App {
   };
 }
 
-/** It may have a password in it, and is not repeated. */
+/** Validates an app's URL. Errors never include the URL, because it may contain a password. */
 function urlIn(text: string, fail: Fail): string {
   const url = URL.parse(text);
   if (url !== null && !isDecodable(`${url.username}:${url.password}`))

@@ -1,8 +1,8 @@
 const partMs = 100;
 
 /**
- * Calls `done` once `ms` are over, and returns what stops it. While this process is busy itself, or gets no processor, it can't
- * take an answer either: a part that lasts longer counts as one, and what arrived meanwhile is taken before the next.
+ * Calls `done` after `ms` and returns a cancel function. It counts in short ticks, and a delayed tick counts only once,
+ * so a busy or CPU-starved process can handle pending responses instead of timing out falsely.
  */
 export function countdown(ms: number, done: () => void): () => void {
   let left = ms;

@@ -1,32 +1,32 @@
-/** Why something could not be asked or done. Closed: every kind has a test and a sentence. */
+/** The reasons why a query or operation can fail. This is a closed set: every kind has a test and a message. */
 export const problemKinds = [
-  'timeout', // no answer within the deadline; the peer may still be working on it
-  'refused', // nobody listens there
-  'closed', // the peer ended the connection before it had answered
+  'timeout', // no response within the timeout; the peer may still be processing the request
+  'refused', // connection refused
+  'closed', // the peer closed the connection before it responded
   'unauthorized', // credentials missing or wrong
-  'garbage', // an answer that is none
-  'rejected', // the system understood and said no
-  'not-running', // its container does not run
-  'unreachable', // no way to it: not published, no route, no tunnel
-  'no-engine', // no container engine answers
-  'not-permitted', // the engine is there but closed to this user
+  'garbage', // malformed response
+  'rejected', // the system understood the request and rejected it
+  'not-running', // the container is not running
+  'unreachable', // no published port, route or tunnel
+  'no-engine', // no container engine responds
+  'not-permitted', // permission denied on the container engine
   'precondition', // something the user must change first (port taken, subnet clash, memory)
-  'usage', // wrong flag or word on the command line
-  'internal', // our own fault
+  'usage', // invalid flag or argument on the command line
+  'internal', // a bug in paws-top
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
-/** The one shape of an error as data: part of a reading, printable, serialisable. */
+/** An error as plain data that can be stored in a reading, printed and serialised. */
 export type Problem = {
   readonly kind: ProblemKind;
-  /** One line that says what to do, or what was seen. No secrets. */
+  /** One line that describes the failure or how to fix it. Must not contain secrets. */
   readonly message: string;
-  /** What lies behind it, one line, or null. */
+  /** The underlying cause in one line, or null. */
   readonly cause: string | null;
   readonly tookMs: number | null;
 };
 
-/** The one error that is thrown on purpose. `exitCode` only where a command ends because of it. */
+/** The only error class that paws-top throws deliberately. */
 export class StackError extends Error {
   readonly kind: ProblemKind;
   readonly tookMs: number | null;
@@ -39,7 +39,7 @@ export class StackError extends Error {
   }
 }
 
-/** Turns whatever was thrown into the one shape. Unknown errors are `internal`. */
+/** Converts any thrown value to a `Problem`. Errors other than `StackError` get the kind `internal`. */
 export function toProblem(error: unknown, tookMs: number | null = null): Problem {
   const cause = error instanceof Error && error.cause !== undefined ? firstLine(error.cause) : null;
   if (error instanceof StackError) {

@@ -1,10 +1,10 @@
 import type { StackEvent } from './events.ts';
 
-/** Who is told of so much later was not late: a clock was set meanwhile, ms. */
+/** An event that appears to be delayed by more than this is attributed to a clock change and is not reordered. */
 const latestMs = 30_000;
 const known = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
 
-/** Events in the order in which they happened; a log has them as they were learnt of, and some sources tell late. Made once a log. */
+/** Sorts events by when they happened; the log is in arrival order and some sources report late. Cached per log. */
 export function inTime(events: readonly StackEvent[]): readonly StackEvent[] {
   const made = known.get(events);
   if (made !== undefined) return made;

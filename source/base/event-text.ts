@@ -1,8 +1,9 @@
 import type { StackEvent } from './events.ts';
 
 /**
- * What stands behind an event's text: ` · drill patroni-leader-kill` did it, ` · via etcd2` it was told. Empty where nobody is
- * known, or the text names them. Names may be from outside, and so this is not harmless yet.
+ * Returns the attribution suffix of an event: its initiator (` · drill patroni-leader-kill`) or reporter (` · via
+ * etcd2`). Empty if that is unknown or already in the text. The result is not sanitised and may contain untrusted
+ * names.
  */
 export function whoText({ by, text, subject }: Pick<StackEvent, 'by' | 'text' | 'subject'>): string {
   if (by === null || by === subject || text.includes(by)) return '';

@@ -1,51 +1,51 @@
 import type { Level } from '../stack/report.ts';
 import type { System } from './topology.ts';
 
-/** Something that happened: a difference between two snapshots, or pushed by a system. */
+/** A timeline event, either derived from the difference between two snapshots or pushed by a system. */
 export type StackEvent = {
-  /** Counts up within a process; unique. Below 0: of the time before it, as others remember it. */
+  /** Unique and increasing within a process. Negative for past events, loaded from history kept by other sources. */
   readonly id: number;
-  /** When it happened at its source, epoch ms; when we learnt of it if the source does not say. */
+  /** When the event happened according to its source, epoch ms; the time of receipt if the source has no timestamp. */
   readonly at: number;
-  /** When we learnt of it, epoch ms. */
+  /** When paws-top received the event, epoch ms. */
   readonly seenAt: number;
   readonly source: System | 'docker' | 'paws-top';
-  /** Who did it or told of it: a drill or an action of ours (`drill patroni-leader-kill`), a member (`sentinel2`); null: nobody known. */
+  /** The drill or action that caused it (`drill patroni-leader-kill`) or the reporting member; null if unknown. */
   readonly by: string | null;
-  /** The member or container concerned, or null. */
+  /** The affected member or container, or null. */
   readonly subject: string | null;
   readonly level: 'good' | 'info' | 'warning' | 'bad';
   readonly text: string;
-  /** What it says of which question, where others may say the same; null: nobody else tells it. */
+  /** The fact that it states, used to merge duplicates from several sources; null if only one source reports it. */
   readonly fact: Fact | null;
-  /** Whose it is, where the source does not say: of a container's event that of its member. Left out: the source's, if that is one. */
+  /** The affected component, such as the system of a container's member. Defaults to `source` if that is a system. */
   readonly system?: Part | null;
-  /** What it is to an incident, where its fact does not say: who brought it about, noticed it, or leads now. */
+  /** The event's role in an incident, if `fact` does not imply it: cause, failure detection or leader election. */
   readonly mark?: 'cause' | 'detected' | 'elected';
-  /** The verdict on the whole stack, where it changed with this. */
+  /** The new verdict of the whole stack, if this event changed it. */
   readonly whole?: Level;
-  /** Writes are taken again, and those acknowledged in so many ms before the outage are gone; 0: none is. */
+  /** Set when writes resume: the data loss window, in ms of acknowledged writes before the outage; 0 if none was lost. */
   readonly lostMs?: number;
 };
 
-/** What can be well or not by itself. */
+/** A component with its own health status. */
 export type Part = System | 'containers' | 'engine';
 
 /**
- * A question and its answer, so that several tellers of one thing make one event: `patroni.leader` is `patroni2`. A question
- * whose answer has not changed is no news, whoever gives it. null as an answer: nobody, none.
+ * A topic and its value, such as `patroni.leader` = `patroni2`; a null value means none. Facts deduplicate events: a
+ * report that does not change a topic's value creates no event, whichever source sends it.
  */
 export type Fact = { readonly topic: string; readonly value: string | null };
 
-/** An event as those who notice it tell it; what is left out: `at` as seen, nobody known, no fact. */
+/** An event as emitted by its source. `seenAt` is filled in if omitted; `by` and `fact` default to null. */
 export type Told = Omit<StackEvent, 'id' | 'seenAt' | 'by' | 'fact'> & {
   readonly seenAt?: number;
   readonly by?: string | null;
   readonly fact?: Fact | null;
-  /** What else is known by it, so that nobody has to tell that again. */
+  /** Further facts that follow from this event, so that they are not reported as separate events. */
   readonly implies?: readonly Fact[];
-  /** It can happen again without another answer in between: news unless somebody has just told it. */
+  /** The event can recur with the same fact value. It counts as a duplicate only if it was reported just before. */
   readonly again?: true;
-  /** It was learnt of belatedly, and happened after this moment, epoch ms; others may have told it meanwhile. */
+  /** Set if the event was received late: it happened after this time (epoch ms) and may already have been reported. */
   readonly lateSince?: number;
 };

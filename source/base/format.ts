@@ -1,4 +1,4 @@
-/** How figures and words are written, everywhere. Pure, without colour; null is always a dash. */
+/** Shared formatters for numbers and text. They are pure, add no colour, and always render null as this dash. */
 import stringWidth from 'string-width';
 import { narrow } from './narrow.ts';
 
@@ -21,13 +21,13 @@ export function bytes(value: number | null): string {
 }
 const units = ['k', 'M', 'G', 'T', 'P'] as const;
 
-/** One decimal under 10, none above, without the sign: `2.0`, `12`, `203`. */
+/** Formats a percentage without the % sign, with one decimal below 10: `2.0`, `12`, `203`. */
 export function percent(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return none;
   return Math.abs(value) < 9.95 ? value.toFixed(1) : value.toFixed(0);
 }
 
-/** For sentences: `350 ms`, `4 s`, `2m`, `3h`, `5d`. Seconds are rounded, larger units cut off; negative is 0. */
+/** Formats a duration for prose: `350 ms`, `4 s`, `2m`, `3h`, `5d`. Rounds seconds, truncates larger units; min 0. */
 export function duration(ms: number | null): string {
   if (ms === null || !Number.isFinite(ms)) return none;
   const rounded = Math.max(0, Math.round(ms));
@@ -36,7 +36,7 @@ export function duration(ms: number | null): string {
   return seconds < 60 ? `${seconds} s` : coarse(seconds);
 }
 
-/** For columns: `<1s`, `4s`, `2m`, `3h`, `5d`. */
+/** Formats a duration for table columns: `<1s`, `4s`, `2m`, `3h`, `5d`. */
 export function age(ms: number | null): string {
   if (ms === null || !Number.isFinite(ms)) return none;
   if (ms < 1000) return '<1s';
@@ -44,7 +44,7 @@ export function age(ms: number | null): string {
   return seconds < 60 ? `${seconds}s` : coarse(seconds);
 }
 
-/** To the second while those matter: `14 s`, `2m 14s`, `3h 02m`. */
+/** Formats a duration with up to two units: `14 s`, `2m 14s`, `3h 02m`. */
 export function elapsed(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   const two = (value: number) => String(value).padStart(2, '0');
@@ -59,7 +59,7 @@ function coarse(seconds: number): string {
   return `${Math.floor(seconds / 86_400)}d`;
 }
 
-/** A whole number in groups of three: `18 204`. */
+/** Formats a rounded number with thousands separators: `18 204`. */
 export function count(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return none;
   return Math.round(value)
@@ -75,7 +75,7 @@ export function rate(value: number | null): string {
 /** Replication lag in bytes: `0`, `1.2M`. */
 export const lag = (value: number | null): string => bytes(value);
 
-/** A role as people say it: `sync_standby` → `sync standby`, Redis's `slave` → `replica`. */
+/** Returns the display name of a role: `sync_standby` → `sync standby`, Redis's `slave` → `replica`. */
 export const roleName = (role: string | null): string =>
   role === 'slave' ? 'replica' : (role?.replaceAll('_', ' ') ?? none);
 
@@ -91,10 +91,10 @@ export const plural = (value: number, word: string): string => `${value} ${word}
 
 // CSI, OSC (ended by BEL or ST) and two-character escapes.
 const escapes = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[@-Z\\-_])/g;
-// Control characters, and the marks that turn the direction of text around.
+// Control characters and Unicode bidirectional formatting marks.
 const controls = /[\x00-\x1f\x7f-\x9f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
 
-/** Text from outside as one harmless line: escape sequences gone, line ends and tabs as spaces, other controls dropped. */
+/** Sanitises untrusted text to one line: strips escape sequences and controls; newlines and tabs become spaces. */
 export function plain(text: string): string {
   if (narrow.test(text)) return text;
   return text
@@ -103,10 +103,10 @@ export function plain(text: string): string {
     .replace(controls, '');
 }
 
-/** Columns that a text takes in a terminal: CJK and emoji count two. */
+/** Returns the display width in terminal columns; CJK characters and emoji count as two. */
 export const width = (text: string): number => (narrow.test(text) ? text.length : stringWidth(text));
 
-/** Cuts to at most `columns`, ending in `ellipsis` where something is missing. Never splits a character. */
+/** Truncates to at most `columns`, ending in `ellipsis` if text was removed. Never splits a character. */
 export function clip(text: string, columns: number, ellipsis = '…'): string {
   const line = plain(text);
   if (width(line) <= columns) return line;
@@ -126,7 +126,7 @@ export function clip(text: string, columns: number, ellipsis = '…'): string {
 }
 let segmenter: Intl.Segmenter | undefined;
 
-/** Clips and fills to exactly `columns`. */
+/** Truncates or pads to exactly `columns`. */
 export function pad(text: string, columns: number, align: 'left' | 'right' = 'left', ellipsis = '…'): string {
   const clipped = clip(text, columns, ellipsis);
   const fill = ' '.repeat(Math.max(0, columns - width(clipped)));

@@ -1,29 +1,29 @@
 import { elapsed, plain } from './format.ts';
 
-/** What becomes of the writes that paws-top sends once a second. Times are epoch ms. */
+/** The status of the heartbeat writes that paws-top sends once per second. Times are epoch ms. */
 export type Beat = {
-  /** Who acknowledged the last one. */
+  /** The member that acknowledged the last write. */
   readonly member: string;
-  /** Since when none is acknowledged; null: they are. */
+  /** When writes stopped being acknowledged; null while they are acknowledged. */
   readonly since: number | null;
-  /** Why they are not, a clause. */
+  /** Why writes are not acknowledged, as a sentence fragment. */
   readonly why: string | null;
 };
 
-/** So long without an acknowledged write, and no client gets one through. */
+/** After this long without an acknowledged write, the system counts as down. */
 const downMs = 10_000;
 
-/** For how long none has been acknowledged; null: they are, or none is sent. */
+/** Returns how long writes have gone unacknowledged; null if they are acknowledged or the heartbeat is off. */
 const silentMs = (beat: Beat | undefined, at: number): number | null =>
   beat === undefined || beat.since === null ? null : Math.max(0, at - beat.since);
 
-/** The same for a report, which leaves out what is as it should be. */
+/** Returns the `unwrittenMs` field of a report, which is omitted while writes are acknowledged. */
 export function unwritten(beat: Beat | undefined, at: number): { readonly unwrittenMs?: number } {
   const ms = silentMs(beat, at);
   return ms === null ? {} : { unwrittenMs: ms };
 }
 
-/** What to say of a member that should take writes and acknowledges none: the end of a sentence that begins with its name. */
+/** Describes a primary that does not acknowledge writes, as text to follow its name; null if it acknowledges them. */
 export function unacknowledged(
   beat: Beat | undefined,
   at: number,
@@ -31,7 +31,7 @@ export function unacknowledged(
   const ms = silentMs(beat, at);
   if (ms === null) return null;
   const why = beat?.why == null ? '' : `: ${plain(beat.why)}`;
-  // A single write was sent, a moment ago.
+  // Only one write has been sent so far, so there is no duration to report.
   if (ms < 1_000) return { level: 'degraded', text: `does not acknowledge a write${why}` };
   return { level: ms < downMs ? 'degraded' : 'down', text: `has acknowledged no write for ${elapsed(ms)}${why}` };
 }

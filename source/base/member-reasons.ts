@@ -4,28 +4,28 @@ import { list } from './format.ts';
 import { isComing, type Present, trouble } from './presence.ts';
 import type { System } from './topology.ts';
 
-/** A reason, with the member it names if any. */
+/** Creates a verdict reason, optionally about a specific member. */
 export const because = (system: Reason['system'], level: Level, member: string | null, text: string): Reason =>
   member === null ? { system, level, text } : { system, member, level, text };
 
-/** `patroni2 (leader)`. */
+/** Formats a member's name with its role: `patroni2 (leader)`. */
 export const named = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);
 
-/** How a system's members are spoken of when they do not answer. */
+/** Options for describing a system's unresponsive members. */
 export type MemberTalk<M> = {
   readonly system: System;
   readonly role: (member: M) => string | null;
-  /** Nothing of the system can be read, so a silent member is no more than unknown. */
+  /** True if no member of the system can be read; an unresponsive member is then `unknown` instead of `degraded`. */
   readonly unknown: boolean;
-  /** Said after the first member that is out; null when the tolerance says nothing of use. */
+  /** The tolerance, appended to the reason for the first failed member; null to omit it. */
   readonly canLose: number | null;
-  /** What its members are together, where they are no cluster: `the Sentinels`. */
+  /** Collective name for members that do not form a cluster, such as `the Sentinels`. */
   readonly several?: string;
-  /** A level and an end of sentence of its own for a member, such as the leader; null: as all others. */
+  /** Returns a custom level and message ending for a member such as the leader; null to use the defaults. */
   readonly special?: (member: M) => { readonly level: Level; readonly ending: string } | null;
 };
 
-/** One sentence for each member that does not answer as it should. */
+/** Returns one verdict reason for each member that does not respond normally. */
 export function memberReasons<M extends Present<Probed<unknown>>>(
   members: readonly M[],
   talk: MemberTalk<M>,
@@ -49,7 +49,7 @@ export function memberReasons<M extends Present<Probed<unknown>>>(
   return [...answering, ...comingReasons(talk.system, coming, talk.unknown)];
 }
 
-/** A system that starts says so once, not once for each member. */
+/** Groups members that are starting or not yet polled into one reason each, instead of one per member. */
 function comingReasons(
   system: System,
   coming: readonly Present<Probed<unknown>>[],

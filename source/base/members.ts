@@ -1,8 +1,8 @@
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
 /**
- * The member that an in-network name or address stands for: `172.28.3.1:6379`, `http://etcd1:2379`, `[::1]:6379`,
- * `patroni1`. Null when none has it, or when several do and the port does not tell them apart.
+ * Finds the member with an in-network name or address: `172.28.3.1:6379`, `http://etcd1:2379`, `[::1]:6379`,
+ * `patroni1`. Returns null if no member matches, or if several match and the port does not distinguish them.
  */
 export function memberAt<M extends Addressed>(members: readonly M[], addressOrName: string | null): M | null {
   if (addressOrName === null || addressOrName === '') return null;
@@ -21,11 +21,11 @@ function only<M extends Addressed>(members: readonly M[], wanted: string): M | n
 export function hostOf(address: string): string {
   const bracketed = /^\[(.+)\](?::\d+)?$/.exec(address)?.[1];
   if (bracketed !== undefined) return bracketed;
-  // More than one colon is an IPv6 address without a port.
+  // An address with more than one colon is IPv6 without a port.
   return /^[^:]*:\d+$/.test(address) ? address.replace(/:\d+$/, '') : address;
 }
 
-/** The value named most often, ties by first; null when there is none. */
+/** Returns the most frequent non-null value and its count (the first wins a tie); null if there is none. */
 export function mostNamed<T>(values: readonly (T | null)[]): { readonly value: T; readonly votes: number } | null {
   const votes = new Map<T, number>();
   for (const value of values) {
@@ -38,7 +38,7 @@ export function mostNamed<T>(values: readonly (T | null)[]): { readonly value: T
   return best;
 }
 
-/** The largest of what is known; null when nothing is. */
+/** Returns the largest non-null value; null if there is none. */
 export const highest = (values: readonly (number | null)[]): number | null =>
   values.reduce<number | null>(
     (best, value) => (value !== null && (best === null || value > best) ? value : best),

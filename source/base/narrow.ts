@@ -1,5 +1,5 @@
 /**
- * Printable ASCII and the symbols that we draw ourselves: one column each, so they need no measuring. In the bundle Ink asks here
- * first too (see .esbuild.mjs).
+ * Matches text made of printable ASCII and the UI's own symbols, which are one column wide and need no measuring. The
+ * bundled Ink also uses this as a fast path (see .esbuild.mjs).
  */
 export const narrow = /^[ -~│─╭╮╰╯└▁▂▃▄▅▆▇█▓●▲✖✔×·★–…−↑↓→←▏⇧‹›⠀-⣿]*$/;

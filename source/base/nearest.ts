@@ -11,7 +11,7 @@ export function nearest(word: string, candidates: readonly string[]): string | n
   return scored.toSorted((a, b) => a.distance - b.distance)[0]?.candidate ?? null;
 }
 
-/** The end of an error about `word`: the nearest valid name, if one is close, and the valid names. */
+/** Returns the suffix of an error about `word`: a "did you mean" suggestion, if one is close, and the valid names. */
 export function suggest(word: string, candidates: readonly string[]): string {
   const best = nearest(word, candidates);
   const listed = [...candidates.slice(0, maxListed), ...(candidates.length > maxListed ? ['…'] : [])].join(', ');

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 
-/** So many for each processor, and whoever answers in a few ms usually takes a second. */
+/** At this many runnable processes per core, a response that normally takes a few ms takes about a second. */
 const crowded = 6;
-/** A member that hangs is told in the end, however busy its machine is. */
+/** Caps the load multiplier, so that a hung member is eventually reported however busy the machine is. */
 const most = 5;
 const lookEveryMs = 500;
 
-/** A login to Postgres takes some seven round trips, and its question one: each so many ms of them is another usual deadline. */
+/** A PostgreSQL login and query take about 8 round trips, so each step of this much latency adds one base timeout. */
 const roundTripStepMs = 125;
-/** The last few of each engine elsewhere: the shortest is the line's, the others were also the engine's. */
+/** Recent round-trip times per remote engine. The shortest is the network latency; others include engine delays. */
 const roundTrips = new Map<string, readonly number[]>();
 
 export function noteRoundTrip(address: string, ms: number): void {
@@ -18,15 +18,15 @@ export function noteRoundTrip(address: string, ms: number): void {
 
 const farthest = (): number => Math.max(0, ...[...roundTrips.values()].map((trips) => Math.min(...trips)));
 
-/** How many times as long as here an answer may take from where the engine is. */
+/** Returns the factor by which timeouts grow because of network latency to a remote engine. */
 export const distance = (): number => Math.min(2 * most, 1 + machine.roundTripMs() / roundTripStepMs);
 
-/** Who wants a processor, and how far away engines are; tests of what hangs have a machine of their own. */
+/** Sources of CPU load and network latency. Tests of hung members replace them to get fixed timeouts. */
 export const machine = { running: runnable, roundTripMs: farthest };
 
 let looked = { at: Number.NEGATIVE_INFINITY, patience: 1 };
 
-/** How many times as long as usual an answer may take now: where many want the processor, or from far away, all that is well is late. */
+/** Returns the factor by which timeouts are extended now: high CPU load or latency slows down healthy members too. */
 export function patience(): number {
   const now = performance.now();
   if (now - looked.at > lookEveryMs)
@@ -37,7 +37,7 @@ export function patience(): number {
 export const patienceFor = (running: number, processors: number): number =>
   Math.min(most, Math.max(1, running / processors / crowded));
 
-/** Of the last minute, and of now: `0.52 0.48 0.50 3/481 8285` (proc_loadavg(5)). Others than Linux tell the former only. */
+/** Runnable processes: the larger of the 1-minute load average and, on Linux, the current count (proc_loadavg(5)). */
 function runnable(): number {
   const [minute = 0] = loadavg();
   if (process.platform !== 'linux') return minute;

@@ -5,23 +5,23 @@ import { ageMs, type Reading } from './reading.ts';
 import type { Container } from './topology.ts';
 
 /**
- * How much a member's claims are worth.
- * current: votes and counts as healthy. late: votes, as last known, and is not healthy. pending: not asked yet.
- * starting: its container is, and it does not answer yet. refusing: nobody listens behind a running container.
- * silent: asked and not answered; it may still work for others. gone: for certain not working (stopped, paused, missing).
+ * A member's availability, which decides whether its reported status is trusted.
+ * current: votes and counts as healthy. late: votes with its last known status, but is not healthy.
+ * pending: not polled yet. starting: its container is starting. refusing: its container runs but refuses connections.
+ * silent: does not respond to us, but may still serve others. gone: certainly down (stopped, paused or missing).
  */
 export type Presence = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
 
-/** A member as the rules see it. */
+/** A member with its container (`behind`) and presence, as input for the verdict rules. */
 export type Present<P extends Probed<unknown>> = P & {
   readonly behind: Container | null;
   readonly presence: Presence;
-  /** What it claims now, or claimed a moment ago; null when its word no longer counts. */
+  /** The member's current or recent status; null if it is too old to be trusted. */
   readonly claim: NonNullable<P['reading']['value']> | null;
   readonly silentMs: number | null;
 };
 
-/** Joins members with their containers and judges what their word is worth. */
+/** Joins members with their containers and determines the presence of each. */
 export function seeAll<P extends Probed<unknown>>(members: readonly P[], snapshot: Snapshot): readonly Present<P>[] {
   const byContainer = new Map(snapshot.containers.map((row) => [row.name, row]));
   return members.map((member) => {
@@ -33,26 +33,26 @@ export function seeAll<P extends Probed<unknown>>(members: readonly P[], snapsho
   });
 }
 
-/** `behind`: the container, or null when none is known. */
+/** Determines a member's presence from its reading and its container (null if unknown). */
 export function presenceOf(reading: Reading<unknown>, behind: Container | null): Presence {
   if (reading.status === 'absent' || (behind !== null && behind.state !== 'running')) return 'gone';
   if (reading.status === 'ok') return reading.value === null ? 'pending' : 'current';
-  // Whatever it answered was before this start.
+  // The last response, if there is one, predates this start of the container.
   if (behind?.health === 'starting' && (reading.at === null || reading.at < (behind.startedAt ?? 0))) return 'starting';
   if (reading.status === 'stale') return reading.value === null ? 'pending' : 'late';
   const kind = reading.problem?.kind;
   return kind === 'refused' || kind === 'closed' ? 'refusing' : 'silent';
 }
 
-/** Certain not to work, as far as can be told from here. */
+/** Whether the member is known to be down: its container is not running or it refuses connections. */
 export const isOut = (member: { readonly presence: Presence }): boolean =>
   member.presence === 'gone' || member.presence === 'refusing';
 
-/** Not expected to answer yet. */
+/** Whether the member is not expected to respond yet, because it is starting or has not been polled. */
 export const isComing = (member: { readonly presence: Presence }): boolean =>
   member.presence === 'starting' || member.presence === 'pending';
 
-/** What is wrong with a member's answers, as the end of a sentence that begins with its name; null: nothing. */
+/** Describes a member's problem, as text to follow its name; null if it is healthy. */
 export function trouble(member: Present<Probed<unknown>>): string | null {
   switch (member.presence) {
     case 'current':
@@ -72,7 +72,7 @@ export function trouble(member: Present<Probed<unknown>>): string | null {
   }
 }
 
-/** Of a member that lets nobody in without a password, the end of a sentence. */
+/** Text to follow the name of a member that requires a password when none was discovered. */
 export const noneFound = 'asks for a password, and none was found';
 
 function silence(reading: Reading<unknown>, silentMs: number | null): string {
@@ -94,7 +94,7 @@ function silence(reading: Reading<unknown>, silentMs: number | null): string {
   }
 }
 
-/** What is wrong with a container that does not run, as the end of a sentence. */
+/** Describes why a container is not running, as text to follow its name. */
 export function containerTrouble(behind: Container | null): string {
   const exit = behind?.exitCode == null ? '' : ` (exit ${behind.exitCode})`;
   switch (behind?.state) {
@@ -117,7 +117,7 @@ export function containerTrouble(behind: Container | null): string {
   }
 }
 
-/** What every row of a system's table carries. */
+/** Returns the fields that all rows of a system's member table have in common. */
 export function rowReading(member: Present<Probed<unknown>>, now: number): RowReading {
   const error = rowError(member.reading, member.behind, now);
   return {
@@ -130,7 +130,7 @@ export function rowReading(member: Present<Probed<unknown>>, now: number): RowRe
   };
 }
 
-/** Why a reading is not ok, container first; null when it is. */
+/** Explains why a reading is not ok, preferring the container's state as the cause; null if it is ok. */
 export function rowError(reading: Reading<unknown>, behind: Container | null, now: number): string | null {
   if (reading.status === 'ok') return null;
   if (behind !== null && behind.state !== 'running') {

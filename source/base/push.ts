@@ -1,22 +1,22 @@
 import type { Told } from './events.ts';
 
 /**
- * What a system tells of itself as it happens, by an etcd watch or a Sentinel's channel: an event for the timeline, and a
- * moment for who measures. `detected`: somebody noticed that the leader is gone; `elected`: another one is.
+ * A notification that a system pushes through an etcd watch or a Sentinel channel, used for the timeline and for drill
+ * timing. `detected`: the loss of the leader was noticed. `elected`: a new leader was chosen.
  */
 export type Push = {
   readonly kind: 'detected' | 'elected' | 'note';
-  /** Whose leader it is about. */
+  /** The system whose leader the notification is about. */
   readonly system: string;
-  /** Monotonic ms at which it was received. */
+  /** Time of receipt, monotonic ms. */
   readonly at: number;
-  /** The member that told, or the system. */
+  /** The member or system that sent the notification. */
   readonly source: string;
-  /** Of `elected`: who leads now. */
+  /** For `elected`: the new leader. */
   readonly leader?: string;
   readonly text: string;
-  /** It was learnt of belatedly, and happened after this moment, monotonic ms. */
+  /** Set if the notification was received late: the change happened after this time, monotonic ms. */
   readonly lateSince?: number;
-  /** What of it is for the timeline; null: only who measures cares. `at`: its source's time, epoch ms, where there is one. */
+  /** The timeline event; null if it is only used for timing. `at` is the source's timestamp, if any, in epoch ms. */
   readonly event: (Omit<Told, 'at' | 'seenAt'> & { readonly at?: number }) | null;
 };

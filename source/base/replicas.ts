@@ -1,12 +1,12 @@
 import { type Container, serviceAt, withoutHost } from './topology.ts';
 
-/** A container as far as its name depends on it. */
+/** The container fields that determine its display name. */
 type Named = Pick<Container, 'name' | 'service' | 'replica'>;
 
-/** The name of a container in every output: `api-2` for a replica of a scaled service, else its service, else its own name. */
+/** Returns a container's display name: its replica name (`api-2`), else its service, else its container name. */
 export const displayName = (container: Named): string => container.replica ?? serviceAt(container) ?? container.name;
 
-/** Compose calls a replacement `0a1b2c3d4e5f_shop-api-1` until the old container is gone (pkg/compose/convergence.go). */
+/** Strips the prefix that Compose gives a replacement, as in `0a1b2c3d4e5f_shop-api-1` (pkg/compose/convergence.go). */
 export const finalName = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
 
 /**

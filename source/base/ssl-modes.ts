@@ -4,7 +4,7 @@ import { StackError } from './errors.ts';
 export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 export type SslMode = (typeof sslModes)[number];
 
-/** The flags are exported under these names, so that the processes that paws-top starts connect as it does. */
+/** Environment variables that pass the TLS flags on, so that child processes connect with the same settings. */
 export const sslVariables = { mode: 'PAWS_TOP_SSLMODE', rootCert: 'PAWS_TOP_SSLROOTCERT' } as const;
 
 export const isVerifying = (mode: SslMode | undefined): boolean => mode === 'verify-ca' || mode === 'verify-full';

@@ -1,14 +1,11 @@
-/**
- * Tolerance: the largest k such that any k members lost at once still leave, or elect, a writable system.
- */
+/** Tolerance is the largest k such that the system stays or becomes writable after any k members fail at once. */
 
-/** More than half. */
 export const majorityOf = (size: number): number => Math.floor(size / 2) + 1;
 
-/** Votes that may go before `needed` are no longer there. */
+/** Returns how many votes can be lost before fewer than `needed` remain. */
 export const spare = (healthy: number, needed: number): number => Math.max(0, healthy - needed);
 
-/** What `synchronous_standby_names` asks for (PostgreSQL documentation, "synchronous_standby_names"). */
+/** The parsed value of `synchronous_standby_names` (see the PostgreSQL documentation of that setting). */
 export type SyncNames = {
   readonly mode: 'off' | 'on' | 'quorum';
   readonly needed: number;
@@ -30,23 +27,23 @@ export function parseSyncNames(setting: string): SyncNames {
   };
 }
 
-/** What decides whether a Patroni cluster gets a new leader. Only members that answer now are counted. */
+/** The inputs that decide whether a Patroni cluster can elect a new leader. Only responsive members are counted. */
 export type PatroniVoters = {
   readonly mode: 'off' | 'on' | 'quorum' | null;
-  /** Streaming replicas that may lead and are close enough behind. */
+  /** Failover candidates: streaming replicas that may be promoted and are within the lag limit. */
   readonly candidates: number;
-  /** Those of them that confirm commits. */
+  /** The number of candidates that are synchronous standbys. */
   readonly confirming: number;
-  /** Quorum mode: how many confirm, out of how many. */
+  /** In quorum mode: how many standbys must confirm a commit, and out of how many. */
   readonly quorum: { readonly needed: number; readonly of: number };
-  /** Strict mode: whoever leads writes nothing while nobody confirms. */
+  /** Strict mode: the leader blocks writes while no synchronous standby is available. */
   readonly strict: boolean;
 };
 
 /**
- * Async: any candidate may lead. Sync: only a sync standby may follow the leader, so the leader and all of them lost at
- * once block the cluster. Quorum: a candidate needs `of - needed` other voters. Strict: one more must be left, to confirm
- * (Patroni docs, replication_modes.rst).
+ * Async: any candidate can be promoted. Sync: only a sync standby can, so losing the leader and all sync standbys at
+ * once blocks the cluster. Quorum: a candidate needs `of - needed` other voters. Strict: one more standby must remain
+ * to confirm commits (Patroni docs, replication_modes.rst).
  */
 export function patroniTolerance({ mode, candidates, confirming, quorum, strict }: PatroniVoters): number {
   if (mode !== 'on' && mode !== 'quorum') return candidates;

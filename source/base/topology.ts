@@ -1,15 +1,15 @@
 import type { systems } from '../systems/systems.ts';
 
-/** The systems that have a verdict, by the names that everything has for them. */
+/** The identifier of a monitored system; each system has its own verdict. */
 export type System = keyof typeof systems;
 
-/** What a container is; `backend` is our own sample application, null is anything else. */
+/** The role of a container; `backend` is the bundled sample application, and null is anything unrecognised. */
 export type ContainerRole = System | 'backend' | null;
 
-/** Our label: it makes certain what a container is. A value that is no role says that it is none of them. */
+/** The container label that sets the role explicitly. A value that is not a known role means that it has no role. */
 export const systemLabel = 'paws-top.system';
 
-/** Docker's container states (API `State.Status`), and ours for a container that should be there and is not. */
+/** Docker's container states (API `State.Status`), plus `missing` for an expected container that does not exist. */
 export type ContainerState =
   | 'created'
   | 'running'
@@ -28,7 +28,7 @@ export type Container = {
   readonly name: string;
   /** Compose service, or null outside of Compose. */
   readonly service: string | null;
-  /** Its name among the replicas of a scaled service, `api-2`; absent where the service has one container. */
+  /** Its name among the replicas of a scaled service, such as `api-2`; absent if the service has one container. */
   readonly replica?: string;
   readonly project: string | null;
   readonly image: string;
@@ -37,50 +37,50 @@ export type Container = {
   readonly health: Health;
   readonly restarts: number;
   readonly exitCode: number | null;
-  /** Epoch ms; null when it does not run. */
+  /** Epoch ms; null if it is not running. */
   readonly startedAt: number | null;
-  /** When it last ended, epoch ms by the engine's clock; null while it runs, absent where the engine does not say. */
+  /** When it last exited, epoch ms by the engine's clock; null while running, absent if the engine does not report it. */
   readonly finishedAt?: number | null;
   readonly memoryLimitBytes: number | null;
-  /** The network that it was made for, which Podman calls `bridge`; or `host`, `none`, `container:ID`; absent where the engine does not say. */
+  /** Network mode: a network name (`bridge` in Podman), `host`, `none` or `container:ID`; absent if not reported. */
   readonly network?: string;
-  /** The machine that it is on, where there are several. */
+  /** The host that runs the container; set only in multi-host stacks. */
   readonly host?: string;
   readonly notice?: Notice;
 };
 
-/** What is wrong around a container, by the word of whoever schedules it. */
+/** A problem with a container, as reported by its orchestrator. */
 export type Notice = { readonly level: 'degraded' | 'unknown'; readonly text: string };
 
-/** Each host may have an `etcd`. No engine takes an `@` in a name. */
+/** Qualifies a name with its host, since several hosts may use the same name. Container names cannot contain `@`. */
 export const atHost = (name: string, host: string): string => `${name}@${host}`;
-/** Its service, with the host that its name has; null outside of Compose. */
+/** Returns the container's service with the `@host` suffix of its name, if any; null outside of Compose. */
 export const serviceAt = ({ service, name }: Pick<Container, 'service' | 'name'>): string | null =>
   service === null ? null : service + name.slice(withoutHost(name).length);
-/** What its own engine calls it. */
+/** Strips the `@host` suffix, which gives the name that the container's own engine uses. */
 export const withoutHost = (name: string): string => name.replace(/@.*/, '');
 
 /** One process of a cluster: an etcd node, a Patroni node with its Postgres, a Redis, a Sentinel. */
 export type Member = {
-  /** Unique within its system: the compose service, its replica (`redis-2`), else the container's name. */
+  /** Unique within its system: the Compose service, the replica name (`redis-2`), or else the container name. */
   readonly name: string;
   readonly system: System;
-  /** Name of the container behind it. */
+  /** Name of the member's container. */
   readonly container: string;
-  /** Every name and address by which others may speak of it: hostname, aliases, IPs, configured name. Lower case. */
+  /** All names and addresses by which peers may refer to it, in lower case: hostname, aliases, IPs, configured name. */
   readonly aliases: readonly string[];
-  /** Of which cluster it was configured to be, and the members of another system that keep its state; each only where there are several. */
+  /** Its configured cluster, and the members of another system that store its state; each set only if there are several. */
   readonly cluster?: string;
   readonly keptBy?: readonly string[];
 };
 
-/** Who draws the graphs of a stack, at a port of our loopback. */
+/** The stack's dashboard server and its port on localhost. */
 export type Graphs = { readonly by: 'grafana' | 'prometheus'; readonly port: number };
 
 export type Topology = {
   /** Compose project, or the name of the only container group watched. */
   readonly stack: string;
-  /** Compose profile that what exists amounts to; null when there are none or none fits. */
+  /** The Compose profile that matches the existing containers; null if there are no profiles or none matches. */
   readonly profile: string | null;
   readonly containers: readonly Container[];
   readonly members: readonly Member[];
@@ -90,7 +90,7 @@ export type Topology = {
 /** How a member is reached: its published port, its container's address, either of them over ssh, or an exec in the container. */
 export type Via = 'published' | 'address' | 'ssh' | 'exec';
 
-/** A listener of ours, which is no better than our line to the engine. */
+/** Whether the member is reached through a local tunnel, which is only as reliable as the connection to the engine. */
 export const isTunnel = (via: Via | null | undefined): boolean => via === 'ssh' || via === 'exec';
 
 /** Natural order, so that etcd10 comes after etcd9. */

@@ -1,13 +1,13 @@
 /**
- * Claims: what each member says of itself and of the others, kept as it said it. Agreement is the verdict's business.
- * Sizes are bytes, times epoch ms. Fields a version does not tell are null.
+ * Probe results: what each member reports about itself and its peers, unmodified. The verdict rules reconcile them.
+ * Sizes are bytes and times are epoch ms. Fields that a version does not report are null.
  */
 
 /** etcd 3.4–3.6, from Maintenance.Status, Cluster.MemberList and Maintenance.Alarm (etcd api/etcdserverpb/rpc.proto). */
 export type EtcdClaim = {
   /** Hex, as etcdctl prints it. */
   readonly memberId: string;
-  /** The leader this member believes in, hex; null: it knows none. */
+  /** The leader's id according to this member, hex; null if it knows of no leader. */
   readonly leaderId: string | null;
   readonly term: number;
   readonly raftIndex: number;
@@ -16,9 +16,9 @@ export type EtcdClaim = {
   readonly dbInUseBytes: number | null;
   readonly learner: boolean;
   readonly version: string;
-  /** Every alarm of the cluster as this member knows them, whoever raised it. */
+  /** All alarms in the cluster that this member knows of, including those raised by other members. */
   readonly alarms: readonly EtcdAlarm[];
-  /** The member list as this member has it; null when it could not be asked. */
+  /** This member's view of the member list; null if it could not be fetched. */
   readonly roster: readonly EtcdPeer[] | null;
 };
 
@@ -39,7 +39,7 @@ export type PatroniClaim = {
   readonly name: string;
   readonly scope: string;
   readonly version: string;
-  /** As it says: `primary` (4.x), `master` (3.x), `replica`, `standby_leader`, `demoted`, `promoted`, `uninitialized`. */
+  /** As reported: `primary` (4.x), `master` (3.x), `replica`, `standby_leader`, `demoted`, `promoted`, `uninitialized`. */
   readonly role: string;
   /** `running`, `streaming`, `starting`, `stopped`, `crashed` … */
   readonly state: string;
@@ -52,13 +52,13 @@ export type PatroniClaim = {
   readonly quorumStandby: boolean;
   readonly pendingRestart: boolean;
   readonly paused: boolean;
-  /** No one holds the leader key, as this member sees it. */
+  /** According to this member, no member holds the leader key. */
   readonly clusterUnlocked: boolean;
   readonly failsafe: boolean;
   /** When it last reached the DCS. */
   readonly dcsLastSeen: number | null;
   readonly tags: Readonly<Record<string, unknown>>;
-  /** Streams that this primary serves. */
+  /** The replication connections of this primary. */
   readonly streams: readonly {
     readonly name: string;
     readonly state: string;
@@ -67,24 +67,24 @@ export type PatroniClaim = {
   }[];
   readonly cluster: PatroniCluster | null;
   readonly history: readonly PatroniSwitch[] | null;
-  /** From GET /config (docs/dynamic_configuration.rst), defaults filled in; null when it could not be had. */
+  /** From GET /config (docs/dynamic_configuration.rst), with defaults filled in; null if it could not be fetched. */
   readonly settings: PatroniSettings | null;
 };
 
 export type PatroniSettings = {
   readonly synchronousMode: 'off' | 'on' | 'quorum';
-  /** Nothing is written while no standby confirms. */
+  /** Strict synchronous mode: writes block while no synchronous standby is available. */
   readonly strict?: true;
-  /** A replica further behind is not promoted. */
+  /** A replica with more lag than this is not promoted. */
   readonly maximumLagBytes: number;
-  /** Life of the leader key's lease, pause between two rounds, patience with etcd, and with a crashed postgres; ms. */
+  /** Patroni's `ttl` (leader lease), `loop_wait`, `retry_timeout` (etcd) and `primary_start_timeout` (crash), in ms. */
   readonly ttlMs: number;
   readonly loopWaitMs: number;
   readonly retryTimeoutMs: number;
   readonly primaryStartTimeoutMs: number;
-  /** Stays primary without etcd as long as every member answers it. */
+  /** Failsafe mode: without etcd, the primary keeps its role as long as it can reach every member. */
   readonly failsafe: boolean;
-  /** Slots that Patroni keeps for others than its members; absent where there are none. */
+  /** Permanent replication slots that Patroni maintains for non-members; absent if there are none. */
   readonly slots?: readonly string[];
 };
 
@@ -96,14 +96,14 @@ export type PatroniCluster = {
     readonly state: string;
     readonly host: string | null;
     readonly timeline: number | null;
-    /** null: Patroni says "unknown". */
+    /** null if Patroni reports "unknown". */
     readonly lagBytes: number | null;
   }[];
   readonly paused: boolean;
   readonly scheduledSwitchover: { readonly at: string; readonly from: string; readonly to: string | null } | null;
 };
 
-/** One line of Patroni's history: the timeline that ended, why, when, and who led next. */
+/** One entry of Patroni's history: the timeline that ended, the reason, the time and the new leader. */
 export type PatroniSwitch = {
   readonly timeline: number;
   readonly reason: string;
@@ -111,41 +111,41 @@ export type PatroniSwitch = {
   readonly newLeader: string | null;
 };
 
-/** A client of a Postgres. Older recordings have no address. */
+/** A PostgreSQL client. Older recordings have no address. */
 export type Caller = { readonly application: string; readonly address?: string };
 export type Holder = Caller & { readonly pid: number; readonly state: string; readonly ms: number };
 
-/** PostgreSQL 12–18, one query a poll. */
+/** PostgreSQL 12–18, from one query per poll. */
 export type PostgresClaim = {
   readonly inRecovery: boolean;
   readonly readOnly: boolean;
   readonly version: string;
-  /** Commits and rollbacks a second since the poll before; null on the first. */
+  /** Commits and rollbacks per second since the previous poll; null on the first poll. */
   readonly tps: number | null;
   readonly connections: number;
   readonly maxConnections: number;
   /** Client backends that wait for a sync standby to confirm (wait_event SyncRep). */
   readonly waitingForSync: number;
-  /** What has held sessions up for seconds; absent where nothing has. */
+  /** Conditions that have blocked sessions for several seconds; absent if there are none. */
   readonly held?: {
-    /** The longest that a commit waits for a sync standby which streams. */
+    /** The longest time that a commit has been waiting for a streaming sync standby. */
     readonly syncMs?: number;
-    /** Sessions that wait for locks, the first of them so long, and who holds them all up without waiting himself. */
+    /** Lock waits: the number of waiting sessions, the longest wait, and the root blocker (which is not waiting itself). */
     readonly locks?: {
       readonly sessions: number;
       readonly ms: number;
       readonly by: Holder | null;
     };
-    /** The oldest transaction that keeps vacuum from cleaning up; `ms`: how long it has been open. */
+    /** The oldest transaction that blocks vacuum; `ms` is how long it has been open. */
     readonly old?: Holder;
-    /** Connections are used up, or nearly: so many there are for usual roles, and who has the most. */
+    /** Connections are (nearly) exhausted: `of` is the limit for ordinary roles, `by` lists the heaviest clients. */
     readonly crowded?: { readonly of: number; readonly by: readonly (Caller & { readonly connections: number })[] };
-    /** No connection is free for a usual role. */
+    /** No connection slot is free for an ordinary role. */
     readonly full?: true;
   };
   /**
-   * Slots that nobody reads now and that keep much WAL: half of what they may (max_slot_wal_keep_size), or, without a limit,
-   * more than WAL was to take at all (max_wal_size); null: it was dropped. Absent where there are none.
+   * Inactive replication slots that retain too much WAL: half of max_slot_wal_keep_size or, without that limit, more
+   * than max_wal_size. `bytes` is null if the WAL was already removed. Absent if there are no such slots.
    */
   readonly slots?: readonly {
     readonly name: string;
@@ -154,7 +154,7 @@ export type PostgresClaim = {
   }[];
   /** On a primary: the databases that an in-place restore has not filled yet. Absent where there are none. */
   readonly partlyRestored?: readonly string[];
-  /** A standby's receiver has heard nothing of its primary for so long; absent below some seconds. */
+  /** Time since this standby's WAL receiver last heard from the primary; absent if it is under a few seconds. */
   readonly unheardMs?: number;
   readonly sizeBytes: number | null;
   readonly synchronousStandbyNames: string;
@@ -174,14 +174,14 @@ export type PostgresClaim = {
 export type RedisClaim = {
   readonly version: string;
   readonly runId: string;
-  /** Redis's own words. */
+  /** The role as Redis names it. */
   readonly role: 'master' | 'slave';
-  /** KeyDB's `active-replica`: a master that follows others too, which take writes as well. */
+  /** KeyDB's `active-replica`: a master that also replicates from other writable masters. */
   readonly active?: true;
   readonly masterAddress: string | null;
   /** `up` or `down`; null on a master. */
   readonly link: string | null;
-  /** Of the histories that its data is a part of (master_replid, master_replid2): those that share one hold, or held, the same. Older recordings have none. */
+  /** master_replid and master_replid2. Nodes that share an id have a common data history. Absent in older recordings. */
   readonly replicationIds?: readonly string[];
   /** Replication offset: master_repl_offset, or slave_repl_offset on a replica. */
   readonly offset: number;
@@ -197,29 +197,30 @@ export type RedisClaim = {
   readonly clients: number;
   readonly keys: number;
   readonly loading: boolean;
-  /** Of a node of a Redis Cluster: how that is, as it sees it. */
+  /** For a Redis Cluster node: its view of the cluster. */
   readonly cluster?: RedisCluster;
   /** A replica that no Sentinel promotes (`replica-priority 0`). */
   readonly neverMaster?: true;
   /**
-   * Why every write is refused: `maxmemory` is reached and nothing may be evicted, the append-only file or the last snapshot
-   * could not be written, fewer replicas keep up than `min-replicas-to-write`, or its Redis Cluster lacks nodes.
+   * Why all writes are rejected: `maxmemory` is reached and nothing can be evicted, the append-only file or the last
+   * snapshot could not be written, fewer than `min-replicas-to-write` replicas are in sync, or its Redis Cluster lacks
+   * nodes.
    */
   readonly full?: 'memory' | 'disk' | 'snapshot' | 'replicas' | 'cluster';
 };
 
 /** One node's view of its Redis Cluster. */
 export type RedisCluster = {
-  /** It takes commands. */
+  /** Whether the cluster accepts commands. */
   readonly ok: boolean;
   readonly nodes: readonly {
     readonly id: string;
     readonly address: string;
-    /** null: it is a master. */
+    /** null for a master. */
     readonly masterId: string | null;
     readonly failed: boolean;
     readonly slots: number;
-    /** It is the one that says so. */
+    /** Marks the node that reported this view. */
     readonly self?: true;
   }[];
 };
@@ -233,7 +234,7 @@ export type SentinelClaim = {
 
 export type SentinelMaster = {
   readonly name: string;
-  /** `ip:port` of who it holds to be master. */
+  /** `ip:port` of the master according to this Sentinel. */
   readonly address: string;
   readonly sdown: boolean;
   readonly odown: boolean;
@@ -245,17 +246,17 @@ export type SentinelMaster = {
   readonly failoverTimeoutMs: number;
   readonly replicas: readonly SentinelPeer[];
   readonly sentinels: readonly SentinelPeer[];
-  /** CKQUORUM's answer; null when not asked. */
+  /** The reply to CKQUORUM; null if it was not queried. */
   readonly usable: { readonly ok: boolean; readonly text: string } | null;
 };
 
 export type SentinelPeer = { readonly address: string; readonly flags: readonly string[]; readonly sdown: boolean };
 
-/** What a container uses, sampled from cgroup and /proc, or from the engine. */
+/** A container's resource usage, sampled from cgroup and /proc, or from the engine. */
 export type UsageClaim = {
   /** 100 = one core; null on the first sample. */
   readonly cpuPercent: number | null;
-  /** Without the page cache that can be dropped, as `docker stats` counts. */
+  /** Excludes reclaimable page cache, as `docker stats` does. */
   readonly memoryBytes: number;
   readonly receivedBytesPerSecond: number | null;
   readonly sentBytesPerSecond: number | null;

@@ -3,14 +3,14 @@ import process from 'node:process';
 const reported = new Set<string>();
 let report = (text: string): void => void process.stderr.write(`paws-top: warning: ${text}\n`);
 
-/** Reports a problem that does not stop the command. Files are read again and again, so each text is reported once. */
+/** Reports a non-fatal problem. Each distinct text is reported only once, because files are re-read repeatedly. */
 export function warnOnce(text: string): void {
   if (reported.has(text)) return;
   reported.add(text);
   report(text);
 }
 
-/** Sends past and future warnings to `receiver`. The screen needs this, because stderr would draw over it. */
+/** Sends past and future warnings to `receiver`. The terminal UI needs this, because stderr would draw over it. */
 export function redirectWarnings(receiver: (text: string) => void): void {
   report = receiver;
   for (const text of reported) receiver(text);

@@ -4,11 +4,12 @@ const size = (): number =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
 
 /**
- * Left alone, V8 lets the young generation grow to 32 MB and more in a process that runs all day: 40 MB to save 0.2 % of a core.
- * In a quiet moment it also shrinks it, and if it then can't grow back, collecting takes three times as long for good.
+ * Keeps V8's young generation near its startup size. By default it grows past 32 MB in a long-running process, using 40
+ * MB to save 0.2 % of a core. V8 also shrinks it when idle; if it could not grow back, GC would stay three times
+ * slower.
  */
 export function holdYoungGeneration(): void {
-  const enough = size(); // what starting took
+  const enough = size(); // the size reached during startup
   let factor = 2;
   const look = (): void => {
     const wanted = size() < enough ? 2 : 1;

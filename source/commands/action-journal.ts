@@ -11,9 +11,9 @@ import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionMeans } from '../systems/kit/types.ts';
 
 /**
- * What actions write down in the fault journal while they change a stack. Who does so holds the lock that drills hold, too:
- * nobody breaks what another is changing, and no two change it at once. What is changed for a while is put back by another
- * process, too, should this one be killed: a Redis master that was to be demoted takes writes again some seconds later.
+ * Records an action's temporary changes in the fault journal. An action holds the same lock as drills, so only one
+ * process changes the stack at a time. If this process is killed, a watchdog process undoes the changes: for example, a
+ * Redis master that was being demoted accepts writes again a few seconds later.
  */
 export function openActionJournal({
   env,
@@ -25,11 +25,11 @@ export function openActionJournal({
 }: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
-  /** `--host`; null: none was given. */
+  /** The value of `--host`; null if it was not given. */
   readonly host: string | null;
   /** Address of the engine. */
   readonly engine: string;
-  /** This program, as it is started. */
+  /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
 } & Pick<HealOptions, 'connect' | 'mend'>): Pick<ActionMeans, 'unsettled' | 'settle' | 'keep'> {
   const journal = openJournal({ env, project });
@@ -43,14 +43,14 @@ export function openActionJournal({
     if (users > 0) return;
     const lock = held;
     held = null;
-    await lock?.then(({ release }) => release()).catch(() => {}); // it was never had
+    await lock?.then(({ release }) => release()).catch(() => {}); // the lock was never acquired
   }
 
   return {
     async unsettled() {
       const { entries, unreadable } = await journal.list();
       const holder = await holderOf(folder);
-      // Of a change that ended without putting it back: that does not hinder the next one, which settles it.
+      // Entries left by a finished action do not block the next action, which undoes them itself.
       const open = entries.filter(
         (entry) =>
           isOnEngine(env, entry, engine) &&
@@ -69,7 +69,7 @@ export function openActionJournal({
       ];
     },
     async settle() {
-      if (users === 0 && (await holderOf(folder)) !== null) return; // who changes it now is told by `keep`
+      if (users === 0 && (await holderOf(folder)) !== null) return; // `keep` reports the process that holds the lock
       const isLeft = (entry: JournalEntry): boolean =>
         entry.drill === action && !own.has(entry.id) && isOnEngine(env, entry, engine);
       await healJournals({
@@ -83,7 +83,7 @@ export function openActionJournal({
       }).catch(async (error: unknown) => {
         const left = (await journal.list()).entries.filter(isLeft).flatMap(({ undo }) => undo);
         if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
-        // As for a member that does not answer yet: it may be asked again.
+        // Use the error kind of a member that does not respond yet, so that callers may retry.
         throw new StackError('unreachable', toProblem(error).message, { cause: error });
       });
     },
@@ -131,7 +131,7 @@ export function openActionJournal({
 }
 
 const action = 'action';
-/** Far beyond what any change takes; until then it is ours to put right as long as we live. */
+/** Far longer than any action takes. Until then, this process is responsible for the undo as long as it is alive. */
 const keptMs = 3_600_000;
 
 async function take(folder: string): Promise<Lock> {

@@ -12,21 +12,21 @@ import { healingMeans } from './stack/healing.ts';
 import { waysOf } from './ways-of.ts';
 
 export type ActionMeansOptions = {
-  /** `--host`; null: the usual search. */
+  /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
-  /** `--cluster`; null: the stack has one of each. */
+  /** The value of `--cluster`; null if the stack has one cluster per system. */
   readonly cluster: string | null;
-  /** `--compose-file`; null: the one that the containers name, else ours. */
+  /** The value of `--compose-file`; null to use the file in the containers' labels, or else the shipped one. */
   readonly composeFile: string | null;
-  /** This program, as it is started. */
+  /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
-  /** Stopped by `close`. */
+  /** Opens the monitor; `close` stops it. */
   readonly openWatch: () => Promise<Watch>;
 };
 
-/** What actions stand on, connected anew. */
+/** Opens a new engine connection and monitor, and returns the dependencies that actions need. */
 export async function openActionMeans(
   options: ActionMeansOptions,
 ): Promise<{ readonly means: ActionMeans; readonly close: () => Promise<void> }> {
@@ -71,7 +71,7 @@ export async function openActionMeans(
   };
 }
 
-/** The file that was named, else those that the containers were made from; ours where there are none. @throws StackError */
+/** Opens the given compose file, else the files in the containers' labels, else the shipped one. @throws StackError */
 export async function composeProject(
   { composeFile, env, project }: Pick<ActionMeansOptions, 'composeFile' | 'env' | 'project'>,
   [container]: readonly ContainerDetails[],

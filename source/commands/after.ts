@@ -1,4 +1,4 @@
-/** Runs something so many ms later, unless what it returns is called. */
+/** Calls `run` after `ms` and returns a function that cancels the call. */
 export function after(ms: number, run: () => void): () => void {
   const timer = setTimeout(run, ms);
   return () => clearTimeout(timer);

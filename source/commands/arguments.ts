@@ -10,7 +10,7 @@ import { type Flags, globalFlags, screenFlags } from './flags.ts';
 import { commandHelp, helpText } from './help.ts';
 import { checkLogFlags } from './logs/logs-words.ts';
 
-/** What the command line says, checked. */
+/** The parsed and validated command line. */
 export type Arguments = {
   readonly command: string | null;
   readonly words: readonly string[];
@@ -18,8 +18,8 @@ export type Arguments = {
 };
 
 /**
- * Reads the command line. `--help` and `--version` come back as text to print.
- * @throws StackError `usage`, one line that says what is allowed
+ * Parses the command line. For `--help` and `--version`, returns the text to print.
+ * @throws StackError `usage`, with a one-line message that states what is allowed
  */
 export function parseArguments(argv: readonly string[], version: () => string): Arguments | { readonly text: string } {
   const joined = joinValues(argv);
@@ -80,7 +80,7 @@ const counted = [
   { name: 'logLines', least: 1_000, most: 10_000_000 },
 ] as const;
 
-/** 24 days: a timer that is set further fires at once (setTimeout takes 31 bits). */
+/** The longest delay that setTimeout supports (31 bits, about 24 days); a longer one fires immediately. */
 const longestMs = 2 ** 31 - 1;
 
 function helpOn(word: string | undefined): string {
@@ -101,7 +101,7 @@ function checkCommand(command: string | null, words: readonly string[]): void {
   }
 }
 
-/** A value may begin with one dash (`--grep -x`, `--since -5m`): meow would take it for flags. */
+/** Joins a flag with a value that starts with a dash (`--grep -x`, `--since -5m`), which meow would parse as flags. */
 function joinValues(argv: readonly string[]): readonly string[] {
   const joined: string[] = [];
   for (const word of argv) {
@@ -116,7 +116,7 @@ const repeatable = new Set(
   Object.entries(flagTable).flatMap(([name, words]) => ('isMultiple' in words ? `--${kebab(name)}` : [])),
 );
 
-/** meow throws an error of its own. */
+/** Rejects repeated flags with a usage error, before meow throws its own error for them. */
 function checkTwice(argv: readonly string[]): void {
   const seen = new Set<string>();
   for (const word of argv) {
@@ -129,7 +129,7 @@ function checkTwice(argv: readonly string[]): void {
   }
 }
 
-/** meow takes any flag that some command knows, and lets unknown ones pass: both are looked at here. */
+/** Rejects unknown flags and flags of other commands, both of which meow accepts. */
 function checkFlags(command: string | null, argv: readonly string[]): void {
   const own: readonly (keyof Flags)[] = command === null ? screenFlags : (commandOf(command)?.flags ?? []);
   const allowed = [...globalFlags, ...own].map((name) => flagText(name, command));
@@ -146,7 +146,7 @@ function checkFlags(command: string | null, argv: readonly string[]): void {
   if (lonely !== undefined) throw new StackError('usage', `${lonely} needs a value`);
 }
 
-/** What is on anyway may be said; and denied what is off anyway. */
+/** Whether this is a flag that is accepted although help omits it, such as `--color`, which restates a default. */
 function isOnAnyway(spelt: string, own: readonly (keyof Flags)[]): boolean {
   if (/^--(no-)?follow$/.test(spelt)) return own.includes('follow');
   return /^--(heal|color|mouse|dead-man)$/.test(spelt);

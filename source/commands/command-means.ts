@@ -1,4 +1,4 @@
-/** What a command is given that changes or examines the stack. */
+/** The dependencies passed to a command that changes or inspects the stack. */
 import type { Monitor } from '../monitor/types.ts';
 import type { Watch } from '../systems/kit/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
@@ -9,24 +9,27 @@ export type CommandMeans = {
   readonly flags: Flags;
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** This program, as it is started. */
+  /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
-  /** Its version, as package.json has it. */
+  /** Returns the version from package.json. */
   readonly version: () => string;
-  /** A monitor that asks twice as often as the screen's, started; on this project, else on the one that flags name. */
-  /** A monitor that nobody has started, of `--project` or of what is found; with `pushes`, it hears the systems' own watches too. */
+  /**
+   * Opens an unstarted monitor of `--project` or the discovered stack. With `pushes`, it also subscribes to the
+   * systems' notifications. `openWatch` instead returns a started monitor of the given project (default: from the
+   * flags) that polls twice as often as the UI.
+   */
   readonly openMonitor: (pushes: boolean) => Promise<Monitor>;
   readonly openWatch: (project?: string) => Promise<Watch>;
   readonly stdout: TextOptions & {
     readonly write: (text: string) => Promise<void>;
-    /** For what goes on until nobody reads any more. */
+    /** For streaming output that continues until the reader closes it. */
     readonly stream: NodeJS.WritableStream;
   };
   readonly stderr: Output;
-  /** Whether stderr takes colours. */
+  /** Whether stderr supports colour. */
   readonly color: boolean;
-  /** Aborts when who started it wants it to end; throws `usage` where nothing may be changed. */
+  /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error with `--read-only`. */
   readonly interrupted: () => AbortSignal;
-  /** The same for what only reads: with --read-only too. */
+  /** Like `interrupted`, but for commands that only read: it also works with `--read-only`. */
   readonly ended: () => AbortSignal;
 };

@@ -2,18 +2,18 @@ import { type Fill, type FlagWords, receiverKinds, shells } from './flag-table.t
 import type { Flags } from './flags.ts';
 
 export type Command = {
-  /** Its words as help shows them, and how many it takes at most. */
+  /** The positional arguments as shown in help (`words`), and their maximum number (`most`). */
   readonly words: string;
   readonly most: number;
   readonly fill?: Fill;
   readonly flags: readonly (keyof Flags)[];
-  /** Where a flag means something else than in other commands. */
+  /** Overrides for flags that have a different meaning in this command. */
   readonly own?: Partial<Record<keyof Flags, Partial<FlagWords>>>;
-  /** Half a sentence, for the list of all commands. */
+  /** A short summary for the command list. */
   readonly does: string;
-  /** The rest that there is to know; a paragraph each. */
+  /** Further help text, one paragraph per entry. */
   readonly more: readonly string[];
-  /** A wrong flag, command or word is 64 everywhere. */
+  /** Exit codes and their meanings. Usage errors exit with 64 in every command and are not listed. */
   readonly exits: Readonly<Record<number, string>>;
   readonly examples: readonly string[];
 };
@@ -21,7 +21,7 @@ export type Command = {
 const changing = { 0: 'done', 1: 'failed', 69: 'no engine', 130: 'interrupted' } as const;
 const verdicts = { 0: 'ok', 1: 'degraded', 2: 'down', 3: 'unknown' } as const;
 
-/** Every subcommand. Help, its page, completions and the errors about unknown words derive from it. */
+/** All subcommands. Help, the reference page, completions and usage errors are generated from this table. */
 export const commands: Readonly<Record<string, Command>> = {
   up: {
     words: '[PROFILE]',
@@ -289,7 +289,7 @@ export const commands: Readonly<Record<string, Command>> = {
   },
 };
 
-/** null: there is none of that name. */
+/** Returns the command with this name, or null if there is none. */
 export function commandOf(name: string | null): Command | null {
   return (name !== null && Object.hasOwn(commands, name) && commands[name]) || null;
 }

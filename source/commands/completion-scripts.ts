@@ -2,8 +2,8 @@ import { StackError } from '../base/errors.ts';
 import { shells } from './flag-table.ts';
 
 /**
- * What a shell is told once; it then asks `paws-top completion -- WORDS…` at each Tab, the last word being the one that is
- * typed. See completion.ts for the answer.
+ * Shell completion scripts. On each Tab they call `paws-top completion -- WORDS…`, where the last argument is the one
+ * being typed. See completion.ts for the output format.
  */
 const scripts = {
   bash: `_paws_top() {

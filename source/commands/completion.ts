@@ -6,14 +6,14 @@ import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
 type Candidate = readonly [word: string, about: string];
-/** What was said with flags so far, which is where names are looked up. */
+/** The flags typed so far; they determine where names are looked up. */
 type Said = Partial<Record<FlagName, string>>;
-/** Names that only the running stack knows. */
+/** Looks up names that depend on the stack, such as services and profiles. */
 export type Lookup = (what: 'service' | 'project' | 'profile' | 'drill', said: Said) => Promise<readonly string[]>;
 
 /**
- * What could stand where the last of these words is being typed, a line each with a tab before what it means; `:file` or
- * `:directory` where the shell knows better.
+ * Returns the completions for the last argument, one `candidate<TAB>description` per line; or `:file` or `:directory`
+ * to make the shell complete paths.
  */
 export async function offer(typed: readonly string[], lookup: Lookup): Promise<string> {
   const { command, words, said, pending, current } = read(typed);
@@ -38,7 +38,7 @@ const named = new Map(
   ]),
 );
 
-/** Bash takes `--level=error` for three words, other shells for one. */
+/** Parses the typed arguments. Bash splits `--level=error` into three tokens; other shells pass it as one. */
 function read(typed: readonly string[]) {
   const words = typed
     .filter((word) => word !== '=')
@@ -76,10 +76,10 @@ async function filled(fill: Fill | undefined, said: Said, lookup: Lookup): Promi
   return names.map((name) => [name, '']);
 }
 
-/** Nobody waits longer for a Tab. */
+/** The longest that a user should have to wait for a completion. */
 const patienceMs = 2_000;
 
-/** Asks the engine and the compose file that the flags name; without them there is nothing to offer, and nothing to say. */
+/** Creates a lookup on the engine and compose file named by the flags. It silently returns nothing if they fail. */
 export function lookupIn(env: NodeJS.ProcessEnv): Lookup {
   return async (what, said) => {
     const timeout = new Promise<readonly string[]>((resolve) => setTimeout(resolve, patienceMs, []).unref());
@@ -87,7 +87,7 @@ export function lookupIn(env: NodeJS.ProcessEnv): Lookup {
       if (error instanceof StackError) return [];
       throw error;
     });
-    // What others wrote would be typed into a shell.
+    // Names are untrusted and get inserted into a shell, so allow only safe characters.
     return [...new Set(names)].filter((name) => /^\w[\w.-]*$/.test(name)).sort();
   };
 }

@@ -4,9 +4,9 @@ import { engineTools } from '../engine/setup/setup.ts';
 import type { Engine } from '../engine/types.ts';
 import { survey } from '../systems/find/survey.ts';
 
-/** What consoles and connection strings stand on: the engine, connected anew, and its command line. */
+/** Opens the dependencies of consoles and connection strings: a new engine connection and the engine's CLI. */
 export async function openConsoleMeans(options: {
-  /** `--host`; null: the usual search. */
+  /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string | null;

@@ -4,7 +4,7 @@ import type { Flags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
 
-/** A flag of a command as help tells it: `--context N`, and what it does. */
+/** A flag's line in the help text: its usage, such as `--context N`, and its description. */
 export type FlagLine = { readonly typed: string; readonly does: string };
 
 export function flagLine(name: FlagName, command: string | null): FlagLine {
@@ -13,12 +13,12 @@ export function flagLine(name: FlagName, command: string | null): FlagLine {
   return { typed: [flagText(name, command), words.value].filter(Boolean).join(' '), does: `${words.does}${usual}` };
 }
 
-/** What is said of a flag, where this command means something of its own by it. */
+/** Returns a flag's definition, with this command's overrides applied. */
 export function flagWords(name: FlagName, command: string | null): FlagWords {
   return { ...flagTable[name], ...commandOf(command)?.own?.[name as keyof Flags] };
 }
 
-/** A flag as it is typed: what is on by default is spelt by its denial. */
+/** Returns a flag as it is typed. A flag that is on by default is shown in its `--no-` form. */
 export function flagText(name: FlagName, command: string | null): string {
   const { type, default: usual }: FlagWords = flagTable[name];
   const isOn = (type === 'boolean' && usual === true) || (name === 'follow' && command === 'logs');

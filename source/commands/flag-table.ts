@@ -5,23 +5,23 @@ export const receiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as
 export type ReceiverKind = (typeof receiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
-/** What can stand in a place of the command line, for completions: one of these words, or of a kind that is looked up. */
+/** How an argument is completed: with a kind of name that is looked up, or from a fixed list. */
 export type Fill = 'file' | 'directory' | 'service' | 'drill' | 'profile' | 'project' | 'command' | readonly string[];
 
 export type FlagWords = {
   readonly type: 'boolean' | 'number' | 'string';
-  /** What holds when nothing is said, as it is typed. */
+  /** The default value, in the form a user would type it. */
   readonly default?: boolean | number | string;
-  /** What stands for its value. */
+  /** The placeholder for the value in help, such as `FILE`. */
   readonly value?: string;
-  /** Half a sentence: help and the page of the commands show it. */
+  /** A short description, shown in help and on the command reference page. */
   readonly does: string;
   readonly fill?: Fill;
-  /** It may be given several times. */
+  /** The flag is repeatable. */
   readonly isMultiple?: true;
 };
 
-/** Every flag; meow reads it as it is. What is on by default is spelt by its denial. */
+/** All flags; the table is passed to meow as is. Flags that are on by default are described in their `--no-` form. */
 export const flagTable = {
   project: {
     type: 'string',

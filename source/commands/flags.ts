@@ -4,20 +4,20 @@ import { flagTable } from './flag-table.ts';
 
 type Said = Omit<typeof flagTable, 'help' | 'version'>;
 type Values = { boolean: boolean; number: number; string: string };
-/** What is more than meow makes of it. */
+/** Flags that need further parsing after meow. */
 type Read = {
-  /** Lines of each service before following; undefined: all. */
+  /** The number of past lines to print per service; undefined for all. */
   readonly tail: number | undefined;
   readonly level: Level | undefined;
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly appHeader: readonly string[];
-  /** Bytes, as `logBytes`. */
+  /** In bytes, like `logBytes`. */
   readonly archiveSize: number;
   readonly logBytes: number;
 };
 
-/** What the command line can say, of each flag in the table. Times in ms. */
+/** The parsed value of every flag in the table. Durations are in ms. */
 export type Flags = Read & {
   readonly [Name in Exclude<keyof Said, keyof Read>]:
     | Values[Said[Name]['type']]
@@ -26,7 +26,7 @@ export type Flags = Read & {
 
 const { help: _, version: __, ...said } = flagTable;
 
-/** A bare `paws-top`: known without loading the parser, so that the first frame is not kept waiting. */
+/** The flags of a bare `paws-top`. They are available without loading the parser, which would delay the first frame. */
 export const defaultFlags = {
   ...Object.fromEntries(
     Object.entries(said).map(([name, words]) => [name, 'default' in words ? words.default : undefined]),
@@ -52,10 +52,10 @@ export const globalFlags = [
   'heal',
   'color',
 ] as const;
-/** What the bare command takes beside those. */
+/** Flags that the bare command accepts in addition to the global ones. */
 export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
-/** For what changes the stack. @throws StackError `usage` */
+/** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
 export function refuseReadOnly({ readOnly }: Flags): void {
   if (readOnly) throw new StackError('usage', 'with --read-only nothing is changed; leave one of the two out');
 }

@@ -10,11 +10,11 @@ export const exitsText = (exits: Command['exits']): string =>
     .map(([code, meaning]) => `${code} ${meaning}`)
     .join(', ');
 
-/** What a command does, as sentences. */
+/** Returns a command's full description as one paragraph. */
 export const aboutText = ({ does, more }: Command): string =>
   [`${does.charAt(0).toUpperCase()}${does.slice(1)}.`, ...more].join(' ');
 
-/** All commands with their flags: a screenful or two. */
+/** Returns the general help: all commands with their flags. */
 export function helpText(): string {
   const all = [
     {
@@ -45,7 +45,7 @@ export function helpText(): string {
   ].join('\n');
 }
 
-/** What a command does, each flag, how it exits, examples; null when there is none of that name. */
+/** Returns a command's help (description, flags, exit codes, examples); null for an unknown command. */
 export function commandHelp(name: string | null): string | null {
   const command = commandOf(name);
   if (command === null || name === null) return null;

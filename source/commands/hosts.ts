@@ -6,13 +6,14 @@ import { engineVariable } from '../engine/state-dir.ts';
 import { surroundings } from '../engine/surroundings.ts';
 import type { Flags } from './flags.ts';
 
-/** What Compose does, it does on one engine. */
+/** These commands use Compose, which works on a single engine. */
 const ofOneHost: readonly (string | null)[] = ['up', 'down', 'profile'];
 const withoutEngine: readonly (string | null)[] = ['replay', 'keys'];
 
 /**
- * The flags with the engines that are meant: those of `--host`, else those of the project's file in this folder. With a terminal
- * ssh logs in now, while it can still ask. @throws StackError `usage`: an address that is none would be tried for ever
+ * Resolves the engine hosts from `--host`, or else from the project file in this directory. With a terminal, logs in
+ * over ssh now, while ssh can still prompt. @throws StackError `usage` for an invalid address, instead of retrying it
+ * forever
  */
 export async function withHosts(
   flags: Flags,
@@ -37,7 +38,7 @@ export async function withHosts(
   env[chosen.farEngine] = far[0] === places[0] ? (far[0]?.address ?? '') : '';
   if (isLive && far.length > 0 && process.stdin.isTTY) {
     const { lineTo } = await import('../engine/ssh/line.ts');
-    // One after the other, or their questions would mix.
+    // Log in one host at a time, so that ssh prompts do not interleave.
     for (const { address } of far) {
       if (command === null && process.stdout.isTTY) beforeScreen(address, loadScreen);
       await lineTo(address, env).open(true).catch(toldByConnecting);
@@ -46,7 +47,7 @@ export async function withHosts(
   return { ...flags, host };
 }
 
-/** A silent host takes 10 s, and the quickest login as long as it takes to load what the first data need. */
+/** Prints a notice, since a silent host takes 10 s to time out, and preloads the UI's modules during the login. */
 function beforeScreen(address: string, loadScreen: () => void): void {
   process.stderr.write(`paws-top: logging in to ${address}\n`);
   loadScreen();
@@ -55,7 +56,7 @@ function beforeScreen(address: string, loadScreen: () => void): void {
   void import('../systems/find/survey.ts');
 }
 
-/** Of the usual sockets, the one that will be connected to. */
+/** Picks the default socket that the engine connection will use. */
 async function firstUsable(places: readonly Candidate[]): Promise<readonly Candidate[]> {
   const present = places.filter(({ address }) => existsSync(address.replace('unix://', '')));
   const listening =
@@ -74,7 +75,7 @@ function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {
   }
 }
 
-/** Each command has its own words and exit code for an engine that is not there. */
+/** Ignores a `StackError`: each command reports a missing engine with its own message and exit code when it connects. */
 function toldByConnecting(error: unknown): void {
   if (!(error instanceof StackError)) throw error;
 }

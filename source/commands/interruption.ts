@@ -1,9 +1,9 @@
 import process from 'node:process';
 
-/** Ctrl+C asks a command to stop; a second one ends it at once. */
+/** Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP. A second signal exits the process immediately. */
 export function interruption(): AbortSignal {
   const interrupted = new AbortController();
-  // Not `once`: execa listens too, and where it finds itself alone, it ends the process before anything was said.
+  // Do not use `once`: execa also listens, and as the only listener it would exit before anything is printed.
   const interrupt = (): void => {
     if (interrupted.signal.aborted) process.exit(130);
     interrupted.abort();

@@ -5,21 +5,21 @@ import type { Monitor } from '../monitor/types.ts';
 import type { Flags } from './flags.ts';
 
 export type Watching = {
-  /** For one call to a member, ms; left out: what fits the interval. */
+  /** Timeout for one probe of a member, ms. By default it is derived from the poll interval. */
   readonly deadlineMs?: number;
-  /** With what comes by itself, and who did it: for who watches for a while, not for one report. */
+  /** Enables push notifications and event attribution, for continuous monitoring as opposed to a one-off report. */
   readonly whole?: boolean;
-  /** With the series that graphs are drawn from; left out: where it is whole. */
+  /** Keeps the metric series for graphs. Defaults to the value of `whole`. */
   readonly keepsFigures?: boolean;
-  /** With what was, for who travels in time. */
+  /** Keeps past states, so that the user can go back in time. */
   readonly keepsPast?: boolean;
-  /** Leaves faults that are not undone out of the verdict, for callers that wait for the members. */
+  /** Leaves unhealed faults out of the verdict, for callers that only wait for the members. */
   readonly ignoresJournal?: boolean;
 };
 
 /**
- * A monitor over the real engine and the real probes; nothing is connected before it is started. The deadline is shorter
- * than the interval, so that one missed deadline does not cost the next poll too.
+ * Creates a monitor with the real engine and probes; it connects only once started. The default timeout is shorter than
+ * the poll interval, so that one timeout does not delay the next poll.
  */
 export function openMonitor({
   flags,
@@ -62,7 +62,7 @@ export function openMonitor({
     now: Date.now,
     whoDid: (container, at) => whoDid(container, at),
   });
-  // Behind the first frame, which nobody is to be kept waiting for.
+  // Loaded in the background, so that it does not delay the first frame.
   if (whole) {
     void import('./drill/hear-drills.ts').then(({ hearDrills }) => {
       whoDid = hearDrills({ env, monitor, project: flags.project ?? null });

@@ -15,7 +15,7 @@ export type ScreenMeansOptions = {
   readonly flags: Flags;
   readonly env: NodeJS.ProcessEnv;
   readonly program: readonly string[];
-  /** Of this program. */
+  /** The paws-top version. */
   readonly version: string;
   readonly monitor: Monitor;
   /** Faults that an earlier run left behind. */
@@ -27,11 +27,11 @@ export type ScreenMeans = {
   readonly means: Partial<Means>;
   readonly notify: (typeof notices)[number] | null;
   readonly mouse: boolean;
-  /** Ends what goes on when the screen is left, and says what came of it. */
+  /** Stops background work when the TUI exits, and prints the outcome. */
   readonly close: (say: (line: string) => void) => Promise<void>;
 };
 
-/** What the screen can do beside watching; what it takes is loaded and connected when it is first asked for. */
+/** Creates the TUI's features other than monitoring. Each loads its modules and connects on first use. */
 export async function screenMeans(options: ScreenMeansOptions): Promise<ScreenMeans> {
   const { flags, env, monitor, version } = options;
   (await import('../base/warnings.ts')).redirectWarnings((text) =>
@@ -69,10 +69,10 @@ export async function screenMeans(options: ScreenMeansOptions): Promise<ScreenMe
   };
 }
 
-/** The first data has been drawn by then, ms. */
+/** Time allowed for rendering the first data, in ms. */
 const drawnMs = 500;
 
-/** What was before, on the timeline: behind the first data, since nobody waits for it. Where it can't be had it is left out. */
+/** Loads past events into the timeline after the first data is shown, since they are not urgent. Errors are ignored. */
 function recallLater({ flags, env, monitor }: ScreenMeansOptions): void {
   const unsubscribe = monitor.store.subscribe(() => {
     if ((monitor.store.get()?.events.length ?? 0) === 0) return;
@@ -119,7 +119,7 @@ async function screenActions(options: ScreenMeansOptions, drills: Drills): Promi
   const { flags, env, program, monitor, openWatch } = options;
   const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
   let table: readonly Action[] = [];
-  // Behind the first data: until there are some nothing can be done to anything.
+  // Load the action catalogue after the first data arrives; until then there is nothing to act on.
   const unsubscribe = monitor.store.subscribe(() => {
     unsubscribe();
     void import('../actions/catalogue.ts').then(async ({ openCatalogue }) => {
@@ -131,7 +131,7 @@ async function screenActions(options: ScreenMeansOptions, drills: Drills): Promi
     now: Date.now,
     tell: (text, subject, level) => {
       const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
-      // The first word of an action is told as a warning; what is done to a container after it is done by it.
+      // An action's first event is a warning. Mark it as the cause of the container events that follow.
       const mark = level === 'warning' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
       monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...mark });
     },
@@ -164,7 +164,7 @@ async function screenActions(options: ScreenMeansOptions, drills: Drills): Promi
   });
 }
 
-/** Consoles change what they like; connection strings and sessions are only read, so they are there with --read-only too. */
+/** Consoles can change data, so --read-only disables them. Connection strings and sessions only read, and stay enabled. */
 async function screenConsoles(
   options: ScreenMeansOptions,
 ): Promise<Pick<Means, 'consoles' | 'connections' | 'sessions'>> {
@@ -192,7 +192,7 @@ async function screenConsoles(
         const { engine, survey } = await open();
         const { access, containers } = await survey();
         const snapshot = seen()?.snapshot;
-        // With --cluster it is only some of them that are watched.
+        // With --cluster, only some of the members are monitored.
         const isWatched = ({ member: { system, name } }: Access): boolean =>
           snapshot?.[system]?.some((member) => member.name === name) === true;
         return { access: access.filter(isWatched), containers, engine };
@@ -201,7 +201,7 @@ async function screenConsoles(
   };
 }
 
-/** The same for every call, until one has failed: an engine that was away may be back at the next try. */
+/** Memoizes `make`, but retries after a failure: an unreachable engine may be back on the next call. */
 function once<T>(make: () => Promise<T>): () => Promise<T> {
   let made: Promise<T> | null = null;
   return () => {
@@ -213,7 +213,7 @@ function once<T>(make: () => Promise<T>): () => Promise<T> {
   };
 }
 
-/** Only reads, so it is there with --read-only too. */
+/** The doctor only reads, so it is also available with --read-only. */
 async function screenDoctor({ flags, env, monitor }: ScreenMeansOptions): Promise<Doctor> {
   const { createDoctor } = await import('../doctor/doctor.ts');
   return createDoctor(async () => {

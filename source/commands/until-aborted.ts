@@ -1,4 +1,4 @@
-/** The work, or the signal's reason as soon as it is aborted: whatever the work hangs on is left behind. */
+/** Resolves with the result of `work`, or rejects with the signal's reason on abort. Pending work is abandoned. */
 export async function untilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
   if (signal === undefined) return work();
   signal.throwIfAborted();

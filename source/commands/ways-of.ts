@@ -1,7 +1,7 @@
 import type { Access } from '../engine/types.ts';
 import type { Seen } from '../systems/kit/types.ts';
 
-/** The ways to those alone who are seen, where one cluster of several is meant. */
+/** If one of several clusters is selected, keeps only the connections to its monitored members. */
 export const waysOf = (cluster: string | null, ways: readonly Access[], seen: Seen | null): readonly Access[] =>
   cluster === null
     ? ways

@@ -2,7 +2,7 @@ import type { ContainerDetails } from '../engine/types.ts';
 import type { Ailment } from '../systems/kit/check.ts';
 
 const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;
-/** Files that hold a secret, and switches that are none. */
+/** Variables that are not passwords themselves, such as paths of secret files and switches. */
 const noSecret = /(_FILE|_PATH|_COMMAND|_MODE|_ENABLED)$|^PWD$|^OLDPWD$/;
 const open = /^(POSTGRES_HOST_AUTH_METHOD)=trust$|^(ALLOW_EMPTY_PASSWORD|ALLOW_NONE_AUTHENTICATION)=(?:yes|true|1)$/i;
 
@@ -14,7 +14,7 @@ const common = new Set(
   ),
 );
 
-/** Environment and command of one container: names of what is guessed at once, never a value. */
+/** Finds default or easily guessed passwords in a container's environment and command. Reports names, never values. */
 export function defaultPasswords({ container, env, argv }: ContainerDetails): readonly Ailment[] {
   const names = [
     ...Object.entries(env).flatMap(([key, value]) => (isGuessed(key, value) ? [key] : [])),

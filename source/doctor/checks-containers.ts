@@ -11,7 +11,6 @@ import type { DoctorFacts } from './facts-types.ts';
 const unlessChanged =
   'If the file was changed, make them anew; if not, set the variables that the stack was started with.';
 
-/** The checks on the containers of the stack. */
 export const containerChecks: readonly Check[] = [
   {
     id: 'containers.ended',
@@ -157,7 +156,7 @@ function drifted({ engine, compose }: DoctorFacts): readonly Ailment[] {
   ];
 }
 
-/** `kills`: of processes in a container that lives on. */
+/** `kills` counts processes that were OOM-killed while the container kept running. */
 function outOfMemory({ container, oomKilled }: ContainerDetails, kills: number): readonly Ailment[] {
   const { name, memoryLimitBytes } = container;
   const limit = memoryLimitBytes === null ? '' : ` at its limit of ${bytes(memoryLimitBytes)}`;
@@ -170,7 +169,7 @@ function outOfMemory({ container, oomKilled }: ContainerDetails, kills: number):
   return [{ level: 'warning', subject: name, text, how: 'oom_kill of its control group’s memory' }];
 }
 
-/** Exit codes of who was told to end: SIGINT, SIGKILL, SIGTERM. */
+/** Descriptions of the exit codes for a clean exit, SIGINT, SIGKILL and SIGTERM. */
 const endings: Readonly<Record<number, string>> = {
   0: 'it was stopped, or ended by itself',
   130: 'it was interrupted',
@@ -187,7 +186,7 @@ function ended(details: ContainerDetails, lastLines: readonly string[]): readonl
     const text = startError === undefined ? 'it was made and never started' : `it could not be started: ${startError}`;
     return [{ level: 'bad', subject: name, text, how, mend }];
   }
-  // Of memory another check speaks; a task that has done its work is fine.
+  // Another check reports OOM kills. A one-off task that exited with 0 is fine.
   const task = exitCode === 0 && recognise(details) === null;
   if ((state !== 'exited' && state !== 'dead') || oomKilled || task) return [];
   const text = endings[exitCode ?? 0] ?? `it ended with exit code ${exitCode}`;
@@ -197,7 +196,7 @@ function ended(details: ContainerDetails, lastLines: readonly string[]): readonl
   return [{ level: 'bad', subject: name, text: `${text}${said}`, how: `${how}.ExitCode`, mend: found?.mend ?? mend }];
 }
 
-/** Our own health checks pass within a minute; a first start of somebody else's may take longer. */
+/** The shipped stack's health checks pass within a minute; a custom stack's first start may take longer. */
 const startingMs = 300_000;
 
 function unwell({ container }: ContainerDetails, now: number | null): readonly Ailment[] {
@@ -220,9 +219,9 @@ function unlimited({ seen, machine, containers, engine }: DoctorFacts): readonly
   return [{ level: 'warning', subject: null, text, how: 'docker inspect: HostConfig.Memory' }];
 }
 
-/** On purpose without a network of its own. */
+/** Network modes in which a container deliberately has no network of its own. */
 const withoutNetwork = /^(host|none|container:.*)$/;
-/** The engines' own networks give nobody a name. */
+/** The engines' default networks have no DNS aliases. */
 const withoutNames = /^(bridge|podman)$/;
 
 function cutOff({ container, networks, pid, labels }: ContainerDetails): readonly Ailment[] {
@@ -242,7 +241,7 @@ const loopback = /^(127\.|::1$|localhost$)/;
 function openPorts(details: ContainerDetails): readonly Ailment[] {
   const { container, ports, pid } = details;
   const open = ports.filter(({ hostPort, hostIp }) => hostPort !== null && !loopback.test(hostIp ?? ''));
-  // Members on several hosts meet by these ports: on the loopback they would lose each other.
+  // Members on different hosts reach each other through these ports, so they cannot be bound to loopback.
   if (pid === null || open.length === 0 || withoutHost(container.name) !== container.name) return [];
   const told = open.map(({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (its ${port})`);
   const one = open.length === 1;

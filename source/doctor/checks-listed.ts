@@ -2,7 +2,7 @@ import { plain } from '../base/format.ts';
 import type { Check } from '../systems/kit/check.ts';
 import { listedMembers } from './doctor.ts';
 
-/** For other members, the checks on containers report that they are down. */
+/** Covers members that are listed by address. The container checks report other members that are down. */
 export const listedMemberCheck: Check = {
   id: 'machine.listed-member',
   area: 'machine',

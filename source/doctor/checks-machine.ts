@@ -9,13 +9,13 @@ import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 const GiB = 2 ** 30;
 const MiB = 2 ** 20;
 
-/** What one container engine can be asked about; nothing is found where there is none. */
+/** Wraps a check that needs engine facts. It finds nothing if there is no engine. */
 const ofEngine =
   (find: (engine: EngineFacts, facts: DoctorFacts) => readonly Ailment[]) =>
   (facts: DoctorFacts): readonly Ailment[] =>
     facts.engine === null ? [] : find(facts.engine, facts);
 
-/** The checks on the machine, its engine, and what else it runs. */
+/** The checks on the host machine, its container engine, and conflicts with other software on it. */
 export const machineChecks: readonly Check[] = [
   {
     id: 'machine.engine',
@@ -83,7 +83,7 @@ export const machineChecks: readonly Check[] = [
     find: ofEngine(({ diskFreeBytes: free, diskTotalBytes: total, dataFolder }) => {
       if (free === null) return [];
       const share = total === null ? 1 : free / total;
-      // 5 % of a large disk is no want yet.
+      // On a large disk, less than 5 % free is still enough.
       if (free >= 2 * GiB && (share >= 0.05 || free >= 20 * GiB)) return [];
       const text = `${bytes(free)} are free${total === null ? '' : ` of ${bytes(total)}`}`;
       return [{ level: free < 512 * MiB ? 'bad' : 'warning', subject: dataFolder, text, how: `statfs ${dataFolder}` }];
@@ -185,7 +185,7 @@ export const machineChecks: readonly Check[] = [
   listedMemberCheck,
 ];
 
-/** Nothing is wrong with how they are counted where a busy engine did not answer in time, or could not be asked. */
+/** True if a busy engine timed out or was unreachable, which does not indicate a cgroup problem. */
 const isLate = ({ problem }: Pick<Reading<unknown>, 'problem'>): boolean =>
   problem !== null && ['timeout', 'closed', 'refused', 'no-engine', 'unreachable'].includes(problem.kind);
 
@@ -198,7 +198,7 @@ function low(setting: string, value: number | null, least: number): readonly Ail
   return [{ level: 'warning', subject: setting, text, how: `/proc/sys/${setting.replaceAll('.', '/')}` }];
 }
 
-/** What is about to run dry, and what the services of the profile that do not run yet would need. */
+/** Reports memory that is nearly exhausted, or too little for the profile's services that are not running yet. */
 function memoryAilments({ machine, engine, seen, compose, containers }: DoctorFacts): readonly Ailment[] {
   const { availableBytes: available, memoryBytes: total } = machine;
   if (available === null || engine?.local === false) return [];
@@ -219,7 +219,7 @@ function memoryAilments({ machine, engine, seen, compose, containers }: DoctorFa
   return [{ level: 'bad', subject: null, text: `${bytes(available)} of ${bytes(total)} can be had`, how }];
 }
 
-/** Length of a network's prefix: of two that have an address, the longer one gets its packets. */
+/** Returns the CIDR prefix length. If two networks contain an address, the longer prefix gets its packets. */
 const prefixOf = (cidr: string): number => Number(cidr.split('/')[1]);
 
 function subnetAilments({ networks, routes }: EngineFacts, { containers }: DoctorFacts): readonly Ailment[] {

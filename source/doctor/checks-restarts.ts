@@ -6,7 +6,7 @@ import { isLooping } from '../systems/kit/facts-lines.ts';
 import { causeOf } from '../systems/kit/restart-causes.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
-/** Containers that end by themselves again and again, with the cause read from what they said last. */
+/** Detects containers in a crash loop, and infers the cause from their last log lines. */
 export const restartChecks: readonly Check[] = [
   {
     id: 'containers.restart-loop',
@@ -19,7 +19,7 @@ export const restartChecks: readonly Check[] = [
   },
 ];
 
-/** Last lines are read also of those who ended, or run and follow nobody, of whom other checks speak. */
+/** `lastLines` also covers stopped containers and members that follow no primary; other checks report those. */
 function looping({ containers, lastLines, seen }: DoctorFacts): readonly Ailment[] {
   return withReplicaNames(containers).flatMap(({ container }) => {
     const { name, service, replica, restarts, startedAt } = container;
@@ -44,13 +44,13 @@ function looping({ containers, lastLines, seen }: DoctorFacts): readonly Ailment
   });
 }
 
-/** What a shell ends with where it cannot run what it was told to (POSIX, Shell Command Language, 2.8.2). */
+/** The exit codes of a shell that cannot run its command (POSIX, Shell Command Language, 2.8.2). */
 const shellEnds: Readonly<Record<number, string>> = {
   126: 'its command cannot be run (exit code 126)',
   127: 'its command is not there (exit code 127)',
 };
 
-/** How it ended the last time, where one of those who looked came between two starts. */
+/** Describes the last exit code, if one of the samples was taken between two starts. */
 function endOf(...looks: readonly (Pick<ContainerDetails['container'], 'exitCode'> | undefined)[]): string | null {
   const code = looks.map((look) => look?.exitCode).find((found) => found != null);
   return code === undefined || code === null ? null : (shellEnds[code] ?? `it ends with exit code ${code}`);

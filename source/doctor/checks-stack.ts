@@ -8,5 +8,5 @@ const examinations = await Promise.all(
   Object.values<System>(systems).map(async ({ doctor }) => (await doctor?.())?.checks ?? []),
 );
 
-/** The checks on what the stack itself says, and on what its containers said last. */
+/** The checks based on what the members report, the containers' last log lines, and the fault journal. */
 export const stackChecks: readonly Check[] = [...examinations.flat(), ...restartChecks, ...journalChecks];

@@ -24,7 +24,7 @@ export const tlsCheck: Check = {
     })),
 };
 
-/** The connections to members that cross a network without proof of who answers. */
+/** Returns the member connections that cross a network without verifying the server's identity. */
 export function findUnverified(
   engine: Engine,
   access: readonly Access[],
@@ -48,7 +48,7 @@ export function findUnverified(
   });
 }
 
-/** null: the connection stays on this machine, or travels inside one that ssh or the engine's TLS has verified. */
+/** Returns null if the connection stays on this machine, or is tunneled through verified SSH or engine TLS. */
 function remoteAddress(engine: Engine, { member }: Access, { via, host, port }: Endpoint): string | null {
   if (via === 'ssh') return null;
   if (via === 'exec') {

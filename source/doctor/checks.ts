@@ -4,5 +4,4 @@ import { machineChecks } from './checks-machine.ts';
 import { stackChecks } from './checks-stack.ts';
 import { tlsCheck } from './checks-tls.ts';
 
-/** Every check there is. */
 export const checks: readonly Check[] = [...machineChecks, tlsCheck, ...containerChecks, ...stackChecks];

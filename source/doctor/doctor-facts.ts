@@ -14,19 +14,19 @@ import { nothingExamined, readStackFacts } from './facts-stack.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 export type FactsMeans = {
-  /** `--host`; null: the usual search. */
+  /** The value of `--host`. Null means auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
-  /** null: the stack with the most members. */
+  /** Null selects the stack with the most members. */
   readonly project: string | null;
   readonly connect: () => Promise<Engine>;
-  /** What the monitor sees; null: nothing yet. */
+  /** Returns the monitor's current state, or null if it has none yet. */
   readonly seen: () => Promise<DoctorFacts['seen']>;
-  /** The compose file behind these containers; without any, ours. @throws StackError why it is not known */
+  /** Loads these containers' Compose file, or the shipped one if there are none. @throws StackError if it is unknown */
   readonly compose: (containers: readonly ContainerDetails[], project: string | null) => Promise<ComposeProject>;
 };
 
-/** Everything that the checks look at, read at once; without an engine that answers, all but what is behind it. */
+/** Collects the input of all checks concurrently. If no engine responds, returns only the facts that do not need one. */
 export async function readFacts(means: FactsMeans): Promise<DoctorFacts> {
   const seen = means.seen().catch(() => null);
   const machine = readMachineFacts();
@@ -44,9 +44,9 @@ export async function readFacts(means: FactsMeans): Promise<DoctorFacts> {
     const lastLines = { ...read.lastLines, ...more };
     return { ...read, lastLines, unread: [...read.unread, ...unread.said()], seen: sight, machine };
   } catch (error) {
-    // `usage` is a mistake in the project file, which says nothing about the engine.
+    // A `usage` error is a mistake in the project file, not an engine failure.
     if (!(error instanceof StackError) || error.kind === 'usage') throw error;
-    return await without(error); // it has stopped answering
+    return await without(error); // the engine stopped responding
   } finally {
     opened.close();
   }
@@ -84,7 +84,7 @@ async function readAll(engine: Engine, means: FactsMeans): Promise<Read> {
   };
 }
 
-/** Compose finds neither its name nor its files by itself where they are not the usual ones of the folder it is typed in. */
+/** Names the project and files explicitly: Compose only finds them if they are the defaults of the current directory. */
 const againBy = ({ name, path, overrides }: ComposeProject): string =>
   `docker compose --project-name ${name} ${[path, ...overrides].map((each) => `--file ${each}`).join(' ')} up --detach`;
 
@@ -93,7 +93,7 @@ const isEngine = (opened: unknown): opened is Engine =>
 
 function noEngine(error: unknown, env: NodeJS.ProcessEnv): NonNullable<DoctorFacts['noEngine']> {
   const said = toProblem(error).message;
-  // A closed socket says itself what opens it; an address that was named is mended by naming another.
+  // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
   if (error instanceof StackError && error.kind !== 'no-engine') return { said, advice: said };
   return { said, advice: advice(readMachine(withSystemPath(env)), { engine: true, compose: false }) };
 }

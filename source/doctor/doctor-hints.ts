@@ -2,8 +2,8 @@ import type { ContainerRow, Reason, Report } from '../stack/report.ts';
 import type { Finding } from '../systems/kit/check.ts';
 
 /**
- * What to do about a reason of the verdict, a few words: what the doctor found of the same member, else what everybody
- * knows who sees the state of its container; null: only a closer look can tell. `keys`: whether keys may change the stack.
+ * Returns a short remedy for a verdict reason: the doctor's finding for the same member, else the standard remedy for
+ * its container's state, else null. `keys`: whether keyboard shortcuts may change the stack.
  */
 export function hintFor(
   reason: Reason,
@@ -23,7 +23,7 @@ export function hintFor(
   return row === undefined ? null : knownRemedy(row, keys, isOurs(report));
 }
 
-/** One that answers runs no stack, or does not let its containers be read. */
+/** A connected engine either runs no stack, or its containers cannot be read. */
 function engineRemedy({ state, error }: Report['engine']): string | null {
   if (state !== 'connected') return 'start the engine; the doctor says how (D)';
   return error === undefined ? 'paws-top up starts a stack' : null;
@@ -36,7 +36,7 @@ function containerOf({ system, member }: Reason, report: Report): ContainerRow |
   return report.containers.find((row) => row.name === name || row.replica === name || row.service === name);
 }
 
-/** By the images of the containers that are left. */
+/** Recognizes the shipped stack by the images of its remaining containers. */
 const isOurs = ({ containers }: Report): boolean => containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
 
 function knownRemedy({ name, service, state, health }: ContainerRow, keys: boolean, ours: boolean): string | null {

@@ -1,17 +1,17 @@
 import { plural } from '../base/format.ts';
 import type { Diagnosis, Finding } from '../systems/kit/check.ts';
 
-/** One labelled line of what is told of findings. */
+/** One labeled line of the formatted findings. */
 export type Told = {
-  /** What is wrong has its level instead; '' goes on with what the line before began. */
+  /** Null marks the problem line, which shows its level instead. An empty string continues the previous line. */
   readonly label: 'check' | 'found' | 'why' | 'mend' | 'see' | '' | null;
   readonly level: Finding['level'];
   readonly text: string;
-  /** A command, to be copied as it is: it is never broken. */
+  /** True for a command, which is never wrapped so that it can be copied. */
   readonly literal: boolean;
 };
 
-/** Findings as a person is told them, a block for each check; those of one check share why it matters and how to mend it. */
+/** Formats findings as one block per check. Findings of the same check share its explanation and, if equal, its fix. */
 export function tellFindings(findings: readonly Finding[]): readonly (readonly Told[])[] {
   return [...Map.groupBy(findings, ({ check }) => check).values()].map((group) => {
     const [first] = group;
@@ -38,10 +38,10 @@ export function tellFindings(findings: readonly Finding[]): readonly (readonly T
   });
 }
 
-/** Sentences begin with a capital letter; programs do not. */
+/** Sentences begin with a capital letter; commands do not. */
 const isCommand = (text: string): boolean => /^\s*[a-z./]/.test(text) && !/[.…]$/.test(text);
 
-/** `22 checks, 2 findings, in 1.4 s`. */
+/** Returns text such as `22 checks, 2 findings, in 1.4 s`. */
 export function tellSummary({ checks, findings, tookMs }: Diagnosis): string {
   const found = findings.length === 0 ? 'no finding' : plural(findings.length, 'finding');
   return `${plural(checks, 'check')}, ${found}, in ${(tookMs / 1_000).toFixed(1)} s`;

@@ -5,13 +5,13 @@ import { systemNames } from '../systems/by-system.ts';
 import type { Check, Diagnosis, Doctor, Finding } from '../systems/kit/check.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
-/** What is wrong by these facts, worst first. Pure. */
+/** Runs the checks on the facts and returns the findings, most severe first. Has no side effects. */
 export function diagnose(
   facts: DoctorFacts,
   checks: readonly Check[],
   { at, tookMs }: { readonly at: number; readonly tookMs: number },
 ): Diagnosis {
-  // Without a stack the others have nothing to look at.
+  // Without a stack, only the machine checks apply.
   const made = checks.filter(({ area }) => area === 'machine' || (hasStack(facts) && isThere(area, facts)));
   const findings = made.flatMap((check) => findingsOf(check, facts));
   const stack = facts.seen?.snapshot.stack ?? '';
@@ -26,7 +26,7 @@ export function diagnose(
   };
 }
 
-/** Of a system that the stack does not have nothing is looked at; what it has may not be seen just now. */
+/** Skips systems that the stack does not have. If the monitor has no state, any system may be present. */
 function isThere(area: Exclude<Check['area'], 'machine'>, { seen, containers }: DoctorFacts): boolean {
   return area === 'containers' ? containers.length > 0 : seen === null || seen.snapshot[area] != null;
 }
@@ -37,10 +37,10 @@ export const listedMembers = ({ seen }: DoctorFacts): readonly Probed<unknown>[]
     .flatMap<Probed<unknown>>((system) => seen?.snapshot[system] ?? [])
     .filter(({ container }) => container === '');
 
-/** Members that a file lists by address are a stack too, without containers. */
+/** Members listed by address count as a stack, even without containers. */
 const hasStack = (facts: DoctorFacts): boolean => facts.containers.length > 0 || listedMembers(facts).length > 0;
 
-/** Where there is none, it will be ours. */
+/** True for a custom stack. With no stack at all, remedies assume the shipped one. */
 const isForeign = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ labels }) => isShipped(labels));
 
@@ -54,7 +54,7 @@ function findingsOf(check: Check, facts: DoctorFacts): readonly Finding[] {
   });
 }
 
-/** A doctor by what one examination does; one at a time, however often it is asked for. */
+/** Creates a doctor that runs `examination`. Concurrent requests share a single run. */
 export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
   const listeners = new Set<() => void>();
   let latest: Diagnosis | null = null;

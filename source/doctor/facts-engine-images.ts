@@ -9,7 +9,7 @@ import type { Run } from '../engine/run.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { EngineFacts } from './facts-types.ts';
 
-/** Images that the files have left behind, and those that were replaced since a container was made of them. */
+/** Finds images that were built from outdated files, or were replaced after a container was created from them. */
 export async function readStaleImages(
   cli: Run,
   project: ComposeProject | null,
@@ -45,9 +45,9 @@ type Inspected = {
 };
 
 /**
- * A label that differs from the image's id proves nothing. From Compose 5.4 it is the digest of one platform's manifest
- * (pkg/compose/images.go), while the containerd store uses the digest of the index as id (moby daemon/containerd/image_inspect.go).
- * So the engine is asked which image each container was created from.
+ * Drops the suspects that still run the current image, by asking the engine which image each was created from. The
+ * label alone proves nothing: since Compose 5.4 it is the digest of one platform's manifest (pkg/compose/images.go),
+ * while the containerd store uses the index digest as the image id (moby daemon/containerd/image_inspect.go).
  */
 async function withoutCurrent(
   cli: Run,
@@ -61,7 +61,7 @@ async function withoutCurrent(
     suspects.map(async ({ container: { id, image } }) => {
       const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
       if (bare(Image) === bare(ids.get(image) ?? '')) return true;
-      // A new attestation or a rebuild for another platform changes the index, but not what runs here.
+      // A new attestation or a rebuild for another platform changes the index, but not this platform's image.
       return (
         manifest?.platform !== undefined && (await manifestDigest(cli, image, manifest.platform)) === manifest.digest
       );
@@ -70,7 +70,7 @@ async function withoutCurrent(
   return suspects.filter((_, index) => !isCurrent[index]);
 }
 
-/** The digest of the image's manifest for one platform; null before Docker 28.1, which has no `--platform` here (API 1.49). */
+/** Returns the image's manifest digest for one platform. Null before Docker 28.1 (API 1.49), which lacks `--platform` here. */
 async function manifestDigest(
   cli: Run,
   image: string,
@@ -84,11 +84,11 @@ async function manifestDigest(
 
 const bare = (id: string): string => id.replace(/^sha256:/, '');
 
-/** Ids of those of these images that exist, by the name asked for. */
+/** Maps each requested image name to its id, omitting images that do not exist. */
 async function imageIds(cli: Run, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const tagged = names.filter((name) => !name.includes('@') && !/^(sha256:)?[0-9a-f]{12,64}$/.test(name));
   if (tagged.length === 0) return new Map();
-  // Fails when one of them is missing, and prints the others all the same.
+  // The command fails if an image is missing, but still prints the others.
   const { stdout } = await cli(['image', 'inspect', ...tagged]);
   const images: { Id?: string; RepoTags?: string[] | null }[] = JSON.parse(stdout || '[]');
   const known = new Map(
@@ -102,7 +102,7 @@ async function imageIds(cli: Run, names: readonly string[]): Promise<ReadonlyMap
   );
 }
 
-/** Containers that the next `up` would make anew. @throws StackError `precondition` why that can't be judged */
+/** Returns the containers that the next `up` would recreate. @throws StackError `precondition` if this cannot be determined */
 export async function readDrift(means: {
   readonly run: Run;
   readonly env: NodeJS.ProcessEnv;
@@ -113,7 +113,7 @@ export async function readDrift(means: {
   const { run, env, compose, project, containers } = means;
   const made = containers.filter(({ labels }) => labels[hashLabel] !== undefined);
   if (compose === null || made.length === 0) return [];
-  // Each version hashes in its own way: nothing would be said about the file.
+  // Each Compose version computes the config hash differently, so hashes from another version prove nothing.
   const other = made
     .map(({ labels }) => labels['com.docker.compose.version'])
     .find((used) => !sameVersion(used, compose.version));
@@ -137,6 +137,6 @@ export async function readDrift(means: {
 
 const hashLabel = 'com.docker.compose.config-hash';
 
-/** `2.26.1` of a label, `2.26.1-4` of a distribution's own build. */
+/** Ignores suffixes, so `2.26.1` in a label matches a distribution's build `2.26.1-4`. */
 const sameVersion = (used: string | undefined, here: string): boolean =>
   used === undefined || /^\d+\.\d+\.\d+/.exec(used)?.[0] === /^\d+\.\d+\.\d+/.exec(here)?.[0];

@@ -1,7 +1,7 @@
 import type { ContainerDetails } from '../engine/types.ts';
 import type { EngineFacts } from './facts-types.ts';
 
-/** Of the networks that these containers are on. */
+/** Returns the subnets of the networks that these containers are attached to. */
 export function subnetsOf(
   networks: readonly Pick<EngineFacts['networks'][number], 'name' | 'subnets'>[],
   containers: readonly ContainerDetails[],

@@ -15,22 +15,22 @@ import type { EngineFacts } from './facts-types.ts';
 
 export type EngineMeans = {
   readonly engine: Engine;
-  /** Any program, and `docker` or `podman`, told which engine. */
+  /** `run` runs any program; `cli` runs `docker` or `podman`. Both are configured for this engine. */
   readonly run: Run;
   readonly cli: Run;
   readonly env: NodeJS.ProcessEnv;
-  /** Compose profile that runs. */
+  /** The active Compose profile. */
   readonly profile: string | null;
-  /** The engine's containers, and those of the stack among them. */
+  /** `all` is every container on the engine; `containers` are those of the stack. */
   readonly all: readonly ContainerDetails[];
   readonly containers: readonly ContainerDetails[];
   readonly project: ComposeProject | null;
 };
 
-/** An idle machine answers within a second; a busy one gets its time. */
+/** An idle machine responds within a second; the rest is margin for a busy one. */
 const deadlineMs = 5_000;
 
-/** A program that was ended at its deadline has answered nothing, whatever it had printed: that is nobody's finding. */
+/** Wraps `run` to throw on timeout, so that the partial output of a killed program never becomes a finding. */
 const answering =
   (run: Run): Run =>
   async (argv, options) => {
@@ -39,7 +39,7 @@ const answering =
     throw new StackError('timeout', `no answer within ${(options?.timeoutMs ?? deadlineMs) / 1_000} s`);
   };
 
-/** Looks at the engine and at what surrounds it, all at once. Never throws: what could not be read is in `unread`. */
+/** Reads facts about the engine and its host concurrently. Never throws: failures are listed in `unread`. */
 export async function readEngineFacts(
   means: EngineMeans,
 ): Promise<{ readonly engine: EngineFacts; readonly unread: readonly string[] }> {
@@ -86,7 +86,7 @@ export async function readEngineFacts(
       outOfMemoryKills: engine.local ? killsAmong(containers) : {},
       portsHeld,
       staleImages,
-      // A new image is a reason to make a container anew, too, and is told as such.
+      // A replaced image also makes Compose recreate a container, but that is reported as a stale image.
       drifted: drifted.filter(({ container }) => !ofImages(staleImages, containers).has(container)),
       staleRules: rules ?? [],
     },
@@ -117,7 +117,7 @@ async function infoOf(cli: Run): Promise<Info> {
   return parseInfo(info.stdout);
 }
 
-/** Reads `docker info` and `podman info`, as JSON. */
+/** Parses the JSON output of `docker info` or `podman info`. */
 function parseInfo(json: string): Info {
   const info: {
     CgroupVersion?: string;
@@ -150,8 +150,8 @@ async function diskOf(folder: string | null): Promise<{ freeBytes: number; total
 }
 
 /**
- * Ports of services that belong to the profile and do not run: what runs has its own, and so has, between two starts, what
- * starts again and again. Without a stack, of all services.
+ * Finds published ports that another process holds, for the profile's services that are not running. Running and
+ * restarting containers are skipped, as they hold their own ports. Without a stack, checks all services.
  */
 async function portsOf({ engine, project, profile, all, containers }: EngineMeans): Promise<EngineFacts['portsHeld']> {
   if (project === null) return [];

@@ -4,7 +4,7 @@ import process from 'node:process';
 import { readText } from '../engine/surroundings.ts';
 import type { MachineFacts } from './facts-types.ts';
 
-/** What this machine has. `root` is where its files are, so that a test can lay out another. Never throws. */
+/** Reads this machine's memory and inotify limits. Tests can point `root` at a fake file system. Never throws. */
 export function readMachineFacts(root = '/'): MachineFacts {
   const inotify = (name: string) => numberOf(readText(join(root, 'proc/sys/fs/inotify', name)));
   return {

@@ -18,12 +18,12 @@ type Means = {
   readonly now?: () => number;
 };
 
-/** Where nobody could be asked. */
+/** The per-system facts when no member could be queried. */
 export const nothingExamined = Object.fromEntries(systemNames.map((name) => [name, []])) as unknown as Examined;
 
 /**
- * Asks every member of the stack what its checks need, all at once. Never throws: what could not be read is left out,
- * and `unread` says so. Members that do not run are not asked.
+ * Queries all running members concurrently for the facts that their checks need. Never throws: facts that could not be
+ * read are omitted and listed in `unread`.
  */
 export async function readStackFacts({ engine, access, details, now = Date.now }: Means): Promise<StackFacts> {
   const unread = createUnread();

@@ -6,24 +6,24 @@ import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { Shapes } from '../systems/systems.ts';
 
-/** Everything that the checks look at, gathered at once; null or empty where it could not be had, which is said in `unread`. */
+/** The input of all doctor checks. Facts that could not be read are null or empty, and are listed in `unread`. */
 export type DoctorFacts = {
   readonly seen: { readonly snapshot: Snapshot; readonly report: Report } | null;
   readonly machine: MachineFacts;
   readonly engine: EngineFacts | null;
-  /** Why no engine answers, and how to get one; left out where one does. */
+  /** Why no engine responds, and how to get one. Absent if an engine responds. */
   readonly noEngine?: { readonly said: string; readonly advice: string };
-  /** Of the stack. Hold secrets: only checks on passwords look there, and tell names, never values. */
+  /** The stack's containers. They contain secrets, which only the password checks read; those report names, never values. */
   readonly containers: readonly ContainerDetails[];
-  /** The compose file behind them. */
+  /** The Compose file that defines the containers. */
   readonly compose: {
     readonly file: ComposeFile;
-    /** What makes them anew, as it is typed; left out for our own stack. */
+    /** The shell command that recreates the containers. Absent for the shipped stack. */
     readonly again?: string;
   } | null;
-  /** Last lines of containers that restart, or died; by container name, oldest first; null: they could not be read. */
+  /** Last log lines of restarting or exited containers, by container name, oldest first. Null if they could not be read. */
   readonly lastLines: Readonly<Record<string, readonly string[] | null>>;
-  /** Left out where the members are not known. */
+  /** Absent if the members are unknown. */
   readonly unverified?: readonly UnverifiedConnection[];
   readonly unread: readonly string[];
 } & Examined;
@@ -31,20 +31,20 @@ export type DoctorFacts = {
 /** A connection to a member that leaves this machine without verifying the server. */
 export type UnverifiedConnection = {
   readonly member: string;
-  /** `db1`, `PostgreSQL of db1`. */
+  /** For example `db1` or `PostgreSQL of db1`. */
   readonly target: string;
   readonly address: string;
-  /** null: none is set. */
+  /** Null if no sslmode is set. */
   readonly mode: SslMode | null;
   readonly hasPassword: boolean;
 };
 
 type ExaminedOf<S> = S extends { readonly examined: infer One } ? One : never;
 
-/** Of each member of a system that was asked. */
+/** For each system, the facts of every member that was queried. */
 export type Examined = { readonly [Kind in System]: readonly ExaminedOf<Shapes[Kind]>[] };
 
-/** Sizes in bytes, times in ms. null: not known here. */
+/** Sizes are in bytes. Null means unknown on this machine. */
 export type MachineFacts = {
   readonly platform: string;
   readonly memoryBytes: number;
@@ -54,33 +54,33 @@ export type MachineFacts = {
 };
 
 export type EngineFacts = {
-  /** `Docker 20.10.24`, `Podman 5.2`. */
+  /** For example `Docker 20.10.24` or `Podman 5.2`. */
   readonly version: string;
   readonly local: boolean;
-  /** null: there is none; undefined: it did not answer in time. */
+  /** The Compose version. Null if Compose is not installed; undefined if the query timed out. */
   readonly compose: string | null | undefined;
-  /** `1` or `2`. */
+  /** The cgroup version: `1` or `2`. */
   readonly cgroup: string | null;
   readonly dataFolder: string | null;
   readonly diskFreeBytes: number | null;
   readonly diskTotalBytes: number | null;
-  /** Engine's clock less ours. Containers have their engine's (time namespaces leave the time of day alone). */
+  /** The engine's clock minus ours. Containers share their engine's clock: time namespaces do not affect the time of day. */
   readonly skewMs: number | null;
   readonly networks: readonly {
     readonly name: string;
     readonly project: string | null;
     readonly subnets: readonly string[];
   }[];
-  /** Subnets of the machine's own interfaces and routes that are not the engine's. */
+  /** Subnets of the machine's interfaces and routes, excluding the engine's own. */
   readonly routes: readonly { readonly device: string; readonly cidr: string }[];
-  /** By container: processes that the kernel killed for want of memory since its start, where there are any. */
+  /** The number of OOM-killed processes per container since it started. Containers with none are omitted. */
   readonly outOfMemoryKills: Readonly<Record<string, number>>;
-  /** Who else listens on ports that the compose file publishes. */
+  /** Ports that the Compose file publishes but another process or container holds. */
   readonly portsHeld: readonly { readonly port: number; readonly service: string; readonly by: string | null }[];
-  /** Images of the stack made from other files than there are now, or replaced since their container was made. */
+  /** Images of the stack that were built from outdated files, or replaced after their container was created. */
   readonly staleImages: readonly { readonly image: string; readonly why: string }[];
-  /** Containers of the stack that are not what the compose file, with the variables here, would make now. */
+  /** Containers that differ from what the Compose file and the current variables would create. */
   readonly drifted: readonly { readonly container: string; readonly service: string }[];
-  /** Address rewriting rules left by an engine that was killed: bridges that are no more. */
+  /** NAT rules for bridges that no longer exist, left behind by a killed engine. */
   readonly staleRules: readonly string[];
 };

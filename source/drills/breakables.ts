@@ -6,7 +6,7 @@ const loaded = await Promise.all(
   Object.entries<System>(systems).map(async ([name, { drills }]) => [name, await drills?.()] as const),
 );
 
-/** What drills know of each system; all of it is there once the first drill is looked at. */
+/** Each system's drill support, by system name. All of it is loaded when this module is first imported. */
 export const breakables: ReadonlyMap<string, Breakable> = new Map(
   loaded.flatMap(([name, breakable]) => (breakable === undefined ? [] : [[name, breakable] as const])),
 );

@@ -6,7 +6,7 @@ import { systems, systemTitle } from '../systems/systems.ts';
 import { breakables } from './breakables.ts';
 import { measuredSystems, systemsInOrder, writesOf } from './measured.ts';
 
-/** What a system is held to unless `held` says otherwise: within its target, and nothing lost where that is promised. */
+/** Applies `held` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
 export function expected(system: Measured, held: Held): Expectation {
   const { targetMs, loss } = writesOf(system);
   const { change, ...rest } = held;
@@ -21,10 +21,10 @@ const own: readonly Drill[] = systemsInOrder().flatMap((name) =>
     ),
   })),
 );
-/** Those that only make a network worse. */
+/** True for drills that only degrade the network. */
 const slows = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkFault(fault));
 
-/** Whoever leads a system that takes writes, in the order of the list. */
+/** The leader role of each system that accepts writes, in registration order. */
 const leaders = Object.keys(systems).flatMap((system) => {
   const [role] = Object.keys(breakables.get(system)?.roles ?? {});
   return role === undefined || !measuredSystems().includes(system) ? [] : [{ system, role }];
@@ -41,5 +41,5 @@ const cascade: Drill = {
   ...mended,
 };
 
-/** THE list of drills, in the order in which everything lists them. */
+/** All built-in drills, in the order used wherever they are listed. */
 export const catalogue: readonly Drill[] = [...own.filter((drill) => !slows(drill)), ...own.filter(slows), cascade];

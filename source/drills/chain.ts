@@ -27,7 +27,7 @@ import { roleOf, selectors, systemOf } from './targets.ts';
 
 export type { Condition };
 
-/** `drill`: a catalogue's id, or `slow-network:redis2`; or a drill of the file's own. */
+/** `drill` is a built-in id, an id with a member (`slow-network:redis2`), or a drill defined in the file. */
 export type ChainStep =
   | { readonly kind: 'drill'; readonly drill: string | Drill; readonly limits: LimitsBySystem }
   | { readonly kind: 'wait'; readonly ms: number }
@@ -35,7 +35,7 @@ export type ChainStep =
 
 export type Chain = { readonly name: string; readonly steps: readonly ChainStep[]; readonly apps: readonly App[] };
 
-/** The stack that a drill file is about to run on. `hasApps`: flags or the project file name an application. */
+/** The stack that a drill file will run on. `hasApps` is true if flags or the project file configure an application. */
 export type ChainStack = { readonly seen: Seen; readonly hasApps: boolean };
 
 /** `fail` takes a path relative to the step or fault being read. */
@@ -44,12 +44,12 @@ type Context = { readonly stack: ChainStack | undefined; fail(path: Path, proble
 const defaultWithinMs = 60_000;
 
 /**
- * Parses a drill file. With `stack`, every step is also checked against the stack, so that a mistake in a late step is
- * reported before the first one breaks anything. Without it, the result is good only as a check of the file.
+ * Parses a drill file. With `stack`, also validates each step against the stack, so that a mistake in a late step is
+ * reported before any fault is injected. Without `stack`, the result only serves to validate the file.
  * @throws StackError `usage` with the file, the line and the problem
  */
 export function parseChain(text: string, path: string, stack?: ChainStack): Chain {
-  // Drill files hold no passwords, so every no-break space, as in text copied from a web page, is a space.
+  // Treat no-break spaces (common in text copied from web pages) as spaces. Safe, as drill files hold no passwords.
   const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
   const [duplicate] = document.duplicates;
   if (duplicate !== undefined) throw new StackError('usage', duplicate);
@@ -93,7 +93,7 @@ function idOf(typed: string, { fail }: Context): string {
   return [name.toLowerCase(), ...member].join(':');
 }
 
-/** A limit on something that the step does not measure could only fail, and only after the fault. */
+/** Rejects limits on anything the step does not measure, since they would always fail, and only after the fault. */
 function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainStack, { fail }: Context): void {
   const { seen, hasApps } = stack;
   let drill: Drill;
@@ -116,7 +116,7 @@ function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainS
   }
 }
 
-/** A step with faults of its own: one, or a list. */
+/** Builds the drill for a step that defines its own fault or list of faults. */
 function customDrill(
   entry: Extract<StepEntry, { break: unknown }>,
   chain: string,
@@ -190,7 +190,7 @@ function faultOf(entry: FaultEntry, { fail }: Context): Fault {
   }
 }
 
-/** A role, else a member. Members can have dots in their names too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
+/** Parses a role, else a member name. Member names can contain dots too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
 function targetOf(word: string, { stack, fail }: Context): Selector {
   const role = selectors().find((selector) => selector === word.toLowerCase());
   if (role !== undefined) return role;
@@ -204,7 +204,7 @@ function targetOf(word: string, { stack, fail }: Context): Selector {
   return { member: word };
 }
 
-/** Held to the target of its system, or to what the file says. Who leads afterwards is left open. */
+/** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */
 function expectationOf(system: Measured, { writableMs, lost }: Limits, beyondTolerance: boolean): Expectation {
   const usual = expected(system, {
     change: 'either',

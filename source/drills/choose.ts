@@ -8,7 +8,7 @@ import { membersOf, toldBy } from './measured.ts';
 import { requestCalled } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';
 
-/** Drills that can be done to this stack at all: it has the systems they break and watch. */
+/** Returns the drills that apply to this stack: it has every system that they inject faults into or measure. */
 export function drillsFor(seen: Seen): readonly Drill[] {
   const has = (system: string | null) => system === null || membersOf(seen.snapshot, system).length > 0;
   return [...catalogue.filter((drill) => !cutsAcrossHosts(drill, seen)), ...hostCuts(seen)].filter((drill) =>
@@ -21,8 +21,8 @@ export function drillsFor(seen: Seen): readonly Drill[] {
 }
 
 /**
- * The drill of that name; `slow-network:redis2` is the network drill done to that member.
- * @throws StackError `usage`, with what is allowed
+ * Finds a drill by name. `slow-network:redis2` means that network drill, targeted at that member.
+ * @throws StackError `usage`, listing the valid names
  */
 export function findDrill(word: string, seen: Seen): Drill {
   const [id, name] = word.split(':', 2);

@@ -1,30 +1,30 @@
 import type { Engine, EngineEvent, Skew } from '../engine/types.ts';
 
 /**
- * An epoch time as ms of this process's monotonic clock, through the difference of the two now: a wall clock that was set
- * a minute ago does not matter. `skewMs`: how far ahead the clock is that it was read from. Exact to about 1 ms.
+ * Converts epoch ms to this process's monotonic clock using their current offset, so earlier wall clock changes do not
+ * matter. `skewMs` is how far ahead the source clock is. Accurate to about 1 ms.
  */
 export const monotonicOf = (epochMs: number, skewMs = 0): number => epochMs - skewMs + (performance.now() - Date.now());
 
-/** Most events ever kept; a drill waits for a handful. */
+/** The event buffer's limit. A drill only waits for a few events. */
 const mostKept = 1_000;
-/** Clocks are read in whole ms, and a remote one is only known to about half a round trip. */
+/** Clocks are read in whole ms, and a remote clock is only known to within about half a round trip. */
 const slackMs = 2;
 
 export type InjectionWatch = {
-  /** The engine's events are being listened to. @throws StackError */
+  /** Resolves once the engine's event stream is open. @throws StackError */
   readonly ready: Promise<void>;
-  /** How far the engine's clock is ahead of ours, ms; 0 where it is the same one. Known once ready. */
+  /** How far the engine's clock is ahead of ours, in ms; 0 if it is the same clock. Valid after `ready`. */
   skewMs(): number;
   /**
-   * Engine's time, epoch ms, of the container's first event of one of these actions that is not older than `sinceEpochMs`
-   * by our clock; null when none has come within `waitMs`.
+   * Resolves with the time (epoch ms, engine clock) of the container's first event with one of these actions at or
+   * after `sinceEpochMs` (our clock). Resolves with null if none arrives within `waitMs`.
    */
   timeOf(containerId: string, actions: readonly string[], sinceEpochMs: number, waitMs: number): Promise<number | null>;
   close(): void;
 };
 
-/** Remembers what the engine says has happened to containers, so that a fault is dated by it and not by our call. */
+/** Buffers the engine's container events, so that a fault is timestamped by its event rather than by our API call. */
 export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): InjectionWatch {
   const closing = new AbortController();
   const waiting = new Set<() => void>();
@@ -39,14 +39,14 @@ export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): Injecti
         for (const look of waiting) look();
       }
     };
-    // Lost later on: whoever waits is given null at the end of their patience.
+    // If the stream fails later, pending `timeOf` calls resolve with null when they time out.
     listen().catch(lost);
   });
   const measure = async (): Promise<void> => {
     skew = await engine.skew();
   };
   const ready = Promise.all([listening, measure()]).then(() => undefined);
-  ready.catch(() => undefined); // who awaits it is told
+  ready.catch(() => undefined); // callers that await `ready` still get the error
 
   return {
     ready,

@@ -9,22 +9,22 @@ import { runDrill } from './run.ts';
 
 export type DrillingOptions = {
   readonly ground: Ground;
-  /** Runs the dead-man in this program. */
+  /** The command line that starts this program as the watchdog. */
   readonly deadManArgv: readonly string[];
-  /** Makes the image that network faults need, unless it is there. */
+  /** Builds the helper image that network faults need, unless it exists. */
   readonly ensureNettools: (onStep: (text: string) => void) => Promise<void>;
 };
 
-/** Drills on one stack: planned against what is known, run one at a time, each report kept. */
+/** Plans drills for one stack from the known facts, runs them one at a time, and saves each report. */
 export type Drilling = {
   plan(drill: Drill, seen: Seen): DrillPlan;
-  /** Looks at the journal and the engine again; with `network` also whether the kernel delays packets. */
+  /** Rereads the journal and the engine. With `network`, also checks whether the kernel supports netem. */
   refresh(network: boolean, onStep?: (text: string) => void): Promise<void>;
   facts(): Facts;
   run(
     plan: DrillPlan,
     how: Pick<Parameters<typeof runDrill>[0], 'perSecond' | 'onProgress' | 'signal'> & {
-      /** Left out or empty: those of the project. */
+      /** If absent or empty, the project's applications are used. */
       readonly apps?: readonly App[];
     },
   ): Promise<DrillReport>;
@@ -66,7 +66,7 @@ export function openDrilling({ ground, deadManArgv, ensureNettools }: DrillingOp
         await keepReport(env, project, report);
         return report;
       } catch (error) {
-        // What was measured is told all the same.
+        // Return the measurements even though saving failed.
         const text = `this report could not be kept: ${toProblem(error).message}`;
         const atMs = Date.parse(report.endedAt) - Date.parse(report.injectedAt ?? report.endedAt);
         return { ...report, timeline: [...report.timeline, { atMs, source: 'paws-top', text }] };

@@ -4,22 +4,22 @@ import { createStore } from '../monitor/store.ts';
 import type { DrillPlan, DrillProgress, Drills, JournalEntry, Seen } from '../systems/kit/drills/types.ts';
 import type { Drilling } from './drilling.ts';
 
-/** Everything drills load: planning, and what a drill takes. */
+/** The lazily loaded dependencies for planning and running drills. */
 export type Means = {
   readonly drilling: Drilling;
   readonly plans: (seen: Seen) => readonly DrillPlan[];
-  /** Applications that are to get through a drill. */
+  /** Returns the applications to health-check during a drill. */
   readonly apps: () => Promise<readonly App[]>;
-  /** Undoes what is in the journal; sentences. */
+  /** Undoes the faults in the journal, and returns messages that describe what was done. */
   readonly heal: () => Promise<readonly string[]>;
-  /** What nobody alive answers for. */
+  /** Returns the journal entries that no live process is responsible for. */
   readonly leftBehind: () => Promise<readonly JournalEntry[]>;
 };
 
-/** Drills as the screen drives them. Nothing is loaded or connected before it is asked for, and then once. */
+/** Creates the TUI's drill controller. Its dependencies are loaded and connected once, on first use. */
 export function createDrills(options: {
   readonly open: () => Promise<Means>;
-  /** What the look at the start has found. */
+  /** The left-behind journal entries found at startup. */
   readonly left: readonly JournalEntry[];
   readonly perSecond: number;
 }): Drills {
@@ -43,10 +43,10 @@ export function createDrills(options: {
   };
   const look = async ({ drilling, leftBehind }: Means): Promise<void> => {
     left = await leftBehind();
-    // While a drill runs its own faults are in the journal, and no other could be started.
+    // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
     if (running !== null) return;
     await drilling.refresh(false);
-    // Nobody waits for this one: it may have an image to build.
+    // Not awaited, because it may have to build an image.
     drilling.refresh(true).catch(() => {});
   };
 
@@ -71,14 +71,14 @@ export function createDrills(options: {
         running = null;
       });
       running = { stop, ended };
-      ended.catch(() => {}); // whoever stops it is told
+      ended.catch(() => {}); // `stop` rethrows the error
     },
     async stop() {
       running?.stop.abort();
       await running?.ended;
     },
     dismiss: () => {
-      // Its report may still be on its way to the disk.
+      // A finished drill may still be writing its report to disk.
       if (running === null || progress.get()?.stage === 'done') progress.publish(null);
     },
     journal: () => left,

@@ -6,7 +6,7 @@ import { hasNetem } from './faults/fault-network.ts';
 import { isLeftBehind, isOfLedgers } from './journal/heal.ts';
 import { isOnEngine, type Journal } from './journal/journal.ts';
 
-/** Before anything was looked at. */
+/** The initial facts, before anything has been read. */
 export const noFacts: Facts = {
   netem: null,
   remote: null,
@@ -14,7 +14,7 @@ export const noFacts: Facts = {
   running: null,
 };
 
-/** Looks at what planning cannot see in a snapshot. `netem` is kept from before where it is known: kernels do not change. */
+/** Reads the planning facts that a snapshot lacks. Keeps `netem` from `before`, since the kernel does not change. */
 export async function readFacts(ground: Ground, journal: Journal, before: Facts): Promise<Facts> {
   const { engine, project } = ground;
   const access = await ground.survey();
@@ -23,7 +23,7 @@ export async function readFacts(ground: Ground, journal: Journal, before: Facts)
     (entry) => entry.project === project && isOnEngine(ground.env, entry, engine.address),
   );
   const left = await Promise.all(entries.map((entry) => isLeftBehind(entry, Date.now())));
-  // Rows that a drill of ours could not clean away hinder nobody.
+  // Ledger rows that this process's earlier drill could not delete do not block a new drill.
   const isRest = (entry: JournalEntry) =>
     entry.undo.length > 0 && isOfLedgers(entry) && entry.owner.pid === process.pid;
   const living = entries.find((entry, index) => !left[index] && !isRest(entry));
@@ -40,7 +40,7 @@ export async function readFacts(ground: Ground, journal: Journal, before: Facts)
   };
 }
 
-/** Whether the engine's kernel delays packets, found out beside a member that runs; the helper's image must be there. */
+/** Checks whether the engine's kernel supports netem, using a sidecar of a running member. Needs the helper image. */
 export async function readNetem(engine: Engine, project: string): Promise<boolean | null> {
   const running = (await engine.list()).find(
     ({ container }) =>
@@ -51,7 +51,7 @@ export async function readNetem(engine: Engine, project: string): Promise<boolea
   return running === undefined ? null : hasNetem(engine.control, running.container.id, project);
 }
 
-/** What moves so fast that it is asked when the fault is about to come, of the systems that a plan is about. */
+/** Reads fast-changing facts just before the fault is injected, for the systems that the plan covers. */
 export async function lastFacts({ predictions }: DrillPlan, access: readonly Access[]): Promise<Partial<Facts>> {
   const asked = Object.keys(predictions).map((system) => breakables.get(system)?.lastFacts?.(access));
   return Object.assign({}, ...(await Promise.all(asked)));

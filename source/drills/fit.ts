@@ -4,12 +4,9 @@ import { hostCuts } from './host-cut.ts';
 import { behind, measuredSystems, membersOf } from './measured.ts';
 import { withLongerTarget } from './report/expectations.ts';
 
-/**
- * What the live stack changes of a drill: who there is to watch, what is promised, and what the kernel can do. Fitting what
- * is fitted changes nothing.
- */
+/** Adapts a drill to the live stack: the systems it can measure, their guarantees, and what the kernel supports. Idempotent. */
 export function fitted(drill: Drill, seen: Seen, facts: Facts): Drill {
-  // Who leads on a host changes from one run to the next.
+  // Recompute host partitions, because the leaders on a host change between runs.
   let changed = hostCuts(seen).find(({ id }) => id === drill.id) ?? drill;
   for (const { adapt } of breakables.values()) changed = adapt?.(changed, seen, facts) ?? changed;
   const expects: Record<Measured, Expectation> = {};
@@ -18,7 +15,7 @@ export function fitted(drill: Drill, seen: Seen, facts: Facts): Drill {
     const own = changed.expects[system];
     const others = expects[behind(system)];
     if (own !== undefined) expects[system] = withLongerTarget(own, drill.limits?.[system]);
-    // Its clients are promised what the system behind is held to; who leads there is that one's business.
+    // A proxy inherits its backend's expectation, except for the leader change, which is checked on the backend.
     else if (others !== undefined)
       expects[system] = withLongerTarget({ ...others, change: 'either' }, drill.limits?.[system]);
   }

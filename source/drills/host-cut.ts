@@ -6,7 +6,7 @@ import { expected } from './catalogue.ts';
 import { behind, measuredSystems, membersOf } from './measured.ts';
 import { leaderOf } from './recovery.ts';
 
-/** For each of several hosts that has members, the drill that cuts it from the others; who leads there has to be followed. */
+/** In a multi-host stack, returns a partition drill for each host with members. Any leader on that host must fail over. */
 export function hostCuts({ snapshot, report }: Seen): readonly Drill[] {
   return (snapshot.engine.hosts ?? []).flatMap(({ name: host }) => {
     const own = new Set(snapshot.containers.flatMap((one) => (one.host === host ? one.name : [])));
@@ -31,7 +31,7 @@ export function hostCuts({ snapshot, report }: Seen): readonly Drill[] {
   });
 }
 
-/** Members on several hosts meet under the addresses of those, so no rule tells one of them from its neighbours. */
+/** True for a member partition in a multi-host stack, where members share their host's address and rules cannot select one. */
 export const cutsAcrossHosts = ({ breaks }: Drill, { snapshot }: Seen): boolean =>
   breaks.some(({ fault }) => fault.kind === 'partition' && fault.host === undefined) &&
   snapshot.containers.some(({ name }) => withoutHost(name) !== name);

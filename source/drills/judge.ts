@@ -2,54 +2,54 @@ import { count, plural } from '../base/format.ts';
 import type { DrillVerdict, Expectation, SystemResult } from '../systems/kit/drills/types.ts';
 import { limit, seconds, span } from './words.ts';
 
-/** What was measured of a system, and what it is held to. */
+/** A system's measurements and the expectation that they are judged against. */
 export type Measurement = Pick<
   SystemResult,
   'system' | 'predicted' | 'phases' | 'outageMs' | 'twoPrimariesMs' | 'leaderBefore' | 'leaderAfter'
 > & {
   readonly expects: Expectation;
   readonly writes: Pick<SystemResult['writes'], 'acked' | 'lost' | 'unexpected' | 'durability'>;
-  /** When the acknowledged writes that survived were acknowledged: ms from the injection, before it negative. */
+  /** The acknowledgement times of the writes that survived, in ms since the injection (negative before it). */
   readonly survivedMs: readonly number[];
-  /** Where the drill is to stop all writes until it is healed: by when they must have stopped, ms from the injection. */
+  /** For a drill that should block all writes until healed: the time by which they must stop, in ms since the injection. */
   readonly stopsByMs: number;
-  /** Writes stop and go on all the time, so it is the longest gap that counts: no single moment brings them back. */
+  /** Writes are intermittent and have no single recovery time, so the longest gap is judged instead. */
   readonly fitful: boolean;
-  /** The ledger could hold no more before the end. */
+  /** The ledger reached its capacity before the drill ended. */
   readonly full: boolean;
-  /** For how long no write had been acknowledged when the drill ended. */
+  /** The time since the last acknowledged write when the drill ended. */
   readonly stalledMs?: number;
 };
 
 export type Evidence = {
-  /** Why it was not run, in sentences; empty: it was. */
+  /** The reasons why the drill was not run. Empty if it ran. */
   readonly missing: readonly string[];
-  /** Ended by a person before its time. */
+  /** The user stopped the drill early. */
   readonly stopped: boolean;
-  /** Mended by somebody else before its time. */
+  /** Another process undid the fault early. */
   readonly meddled: boolean;
   readonly healed: boolean;
-  /** When healing began, ms from the injection; null: there was nothing to mend. */
+  /** When healing began, in ms since the injection. Null if there was nothing to undo. */
   readonly healingMs: number | null;
   readonly systems: readonly Measurement[];
 };
 
 export type Judgement = {
   readonly verdict: DrillVerdict;
-  /** One sentence or a few. */
+  /** The explanation, in one or a few sentences. */
   readonly why: string;
-  /** In the order of the evidence. */
+  /** In the same order as in the evidence. */
   readonly systems: readonly Pick<SystemResult, 'system' | 'asPredicted' | 'failures'>[];
 };
 
-/** Where writes are to go on, some may be so late, ms. */
+/** When no outage is expected, gaps between writes up to this long are tolerated, in ms. */
 const lateMs = 1_000;
-/** Writes that have stopped for this long at the end are a second outage, of unknown length. ms */
+/** Writes stalled for this many ms at the end count as a second outage, of unknown length. */
 const stalledAtEndMs = 5_000;
 
 /**
- * What a drill proved. A failure that is certain outweighs what could not be measured; a time outside the prediction is no
- * failure, but is said. Pure.
+ * Computes a drill's verdict. A definite failure takes precedence over missing measurements. A time outside the
+ * prediction is mentioned, but is not a failure. Has no side effects.
  */
 export function judge(evidence: Evidence): Judgement {
   if (evidence.missing.length > 0) return { verdict: 'not-run', why: sentences(evidence.missing), systems: [] };
@@ -88,7 +88,7 @@ const sentences = (texts: readonly string[]): string => texts.map((text) => text
 const wroteBefore = ({ survivedMs, writes }: Measurement): boolean =>
   survivedMs.some((at) => at < 0) || (writes.lost === null && writes.acked > 0);
 
-/** Why nothing, or not enough, can be said about a system. */
+/** Returns the reasons why a system's result is inconclusive. */
 function unclearOf(one: Measurement, { stopped, healingMs }: Evidence): string[] {
   const { system, expects, writes } = one;
   if (!wroteBefore(one)) return [`${system}: no write from before the fault is there to compare with`];
@@ -107,14 +107,14 @@ function unclearOf(one: Measurement, { stopped, healingMs }: Evidence): string[]
   ];
 }
 
-/** What was expected and certainly did not come about. */
+/** Returns the expectations that a system definitely violated. */
 function failuresOf(one: Measurement, { stopped, meddled, healingMs }: Evidence): string[] {
   const { system, expects, writes, outageMs, leaderBefore, leaderAfter } = one;
   const failures: string[] = [];
   if ((writes.unexpected ?? 0) > 0)
     failures.push(`${system}: ${plural(writes.unexpected ?? 0, 'id')} read back that nobody ever wrote`);
   if (expects.loss === 'none' && (writes.lost ?? 0) > 0) failures.push(`${system}: ${lostWords(one)}`);
-  // Cut short, meddled with, or with nothing to compare with, a time and a leader say nothing.
+  // Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no baseline.
   if (stopped || meddled || one.full || !wroteBefore(one)) return failures;
 
   const tookMs = recoveryMs(one, healingMs);
@@ -144,7 +144,7 @@ function failuresOf(one: Measurement, { stopped, meddled, healingMs }: Evidence)
   return failures;
 }
 
-/** Held down on purpose, a system is held to its target from the healing on. */
+/** Returns the recovery time. For a system that is kept down on purpose, it counts from the start of healing. */
 function recoveryMs({ expects, phases }: Measurement, healingMs: number | null): number | null {
   if (phases.writableMs === null) return null;
   return expects.outage === 'until-healed' ? Math.max(0, phases.writableMs - (healingMs ?? 0)) : phases.writableMs;
@@ -152,7 +152,7 @@ function recoveryMs({ expects, phases }: Measurement, healingMs: number | null):
 const sinceWhat = ({ expects }: Measurement): string =>
   expects.outage === 'until-healed' ? 'the healing' : 'the fault';
 
-/** Whether the measured time lies inside the prediction; null: not measured. */
+/** Whether the measured time is within the prediction. Null if it was not measured. */
 function asPredicted(one: Measurement, { stopped, meddled }: Evidence): boolean | null {
   if (stopped || meddled || one.full || !wroteBefore(one)) return null;
   const { predicted, outageMs, phases } = one;

@@ -3,16 +3,16 @@ import type { Attempt, Counts } from '../systems/kit/drills/types.ts';
 type Outcome = NonNullable<Attempt['outcome']>;
 export type Noted = { -readonly [K in keyof Attempt]: Attempt[K] };
 
-/** Every attempt from before it is sent, and how it ended. */
+/** Records each write attempt before it is sent, and then its outcome. */
 export type Notebook = {
   readonly attempts: readonly Attempt[];
   counts(): Counts;
-  /** A new attempt that is about to be sent; null: no room for more. */
+  /** Records a new attempt that is about to be sent. Returns null if the log is full. */
   note(member: string, viaOld: boolean): Noted | null;
   isFull(): boolean;
-  /** Once: what comes later is not heard any more. */
+  /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
   end(attempt: Noted, answer: { readonly outcome: Outcome; readonly why?: string }): void;
-  /** Another member acknowledged after this one did for the last time. */
+  /** Whether another member has acknowledged a write since this member last did. */
   isSuperseded(member: string): boolean;
   onEnd(listener: (attempt: Attempt) => void): void;
 };

@@ -3,21 +3,21 @@ import type { Answer, LedgerStore, Line } from '../systems/kit/drills/ledger-sto
 import { messageOf } from '../systems/kit/failures.ts';
 import type { Notebook, Noted } from './ledger-notes.ts';
 
-/** How often, once so many writes were given up in a row that the server might run out of processes. */
+/** The write interval after so many consecutive timeouts that the server might run out of processes. */
 const hungEveryMs = { primary: 2000, old: 5000 };
 /**
- * Where any member takes writes, one that hangs so long keeps the next waiting no more: sent while nobody led, it may never be
- * answered, and the outage would be measured to the deadline.
+ * If any member accepts writes, a write that hangs this long no longer blocks the next. A write sent while there was no
+ * leader may never be answered, and would stretch the measured outage to its timeout.
  */
 const movesOnMs = 150;
 
 export type Writer = {
   readonly member: string;
   isBusy(): boolean;
-  /** Begins a turn, unless one is under way; true when it began with an attempt. */
+  /** Starts a turn (a write or a writability check) unless one is in progress. Returns true if it began with a write attempt. */
   turn(): boolean;
   insist(): void;
-  /** Resolves when nothing is under way any more, which takes the deadline at most. */
+  /** Resolves when no operation is in progress, which takes at most the timeout. */
   stop(): Promise<void>;
   close(): void;
 };
@@ -30,19 +30,19 @@ type Circumstances = {
 };
 
 /**
- * Writes to one member over one connection, one thing at a time but for what hangs. A member that is believed to take writes gets an attempt
- * at each turn, any other is asked whether it takes them now.
+ * Writes to one member over one connection, one operation at a time unless one hangs. Each turn attempts a write if the
+ * member is believed to be writable, and otherwise checks whether it has become writable.
  */
 export function openWriter({ store, member, deadlineMs, notebook }: Circumstances): Writer {
   const stopping = new AbortController();
   const running = new Set<Promise<void>>();
   let line: Line | null = null;
-  /** Those that have got through. */
+  /** The connections that have passed the writability check. */
   const standing = new WeakSet<Line>();
-  /** Connected while all was well, for the patient client of `insist`. */
+  /** A connection opened while the member was healthy, which `insist` uses for writes without a timeout. */
   let spare: { readonly line: Line; readonly ready: Promise<boolean> } | null = null;
   let patient: Line | null = null;
-  /** The turn that is under way. */
+  /** A token for the turn in progress. */
   let busy: object | null = null;
   let patientBusy = false;
   let writable = false;
@@ -53,7 +53,7 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     one?.close();
     if (one === line) line = null;
   };
-  /** The next turn need not wait for this one. */
+  /** After `movesOnMs`, lets the next turn start without waiting for this one. */
   const movingOn = (one: Line, free: () => void) =>
     setTimeout(() => {
       if (line === one) line = null;
@@ -73,7 +73,7 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     if (patient !== null && !patientBusy) begin(patientTurn(patient));
     if (busy !== null || isSpared()) return false;
     if (line?.isDead()) drop();
-    // Somebody else writes by now: a member that cannot be reached is no longer thought to be the primary.
+    // Once another member accepts writes, an unreachable member is no longer assumed to be the primary.
     if (line === null && notebook.isSuperseded(member)) writable = false;
     const attempt = writable || insisted ? notebook.note(member, insisted) : null;
     if (attempt === null && notebook.isFull()) return false;
@@ -103,7 +103,7 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
       } finally {
         clearTimeout(movesOn);
       }
-      // The first that gets through is kept, or a slow way would be connected to anew for each write.
+      // Keep the first connection that succeeds. Otherwise a slow link would reconnect for every write.
       if (writable) {
         if (store.passes && (line === null || !standing.has(line))) line = over;
         standing.add(over);
@@ -123,7 +123,7 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
         if (attempt === null) return;
       }
     }
-    // What is written through a proxy hangs at the one server behind it, as it would without.
+    // Through a proxy, a write hangs on the single backend server, just as it would on a direct connection.
     const movesOn = store.spread && !store.passes ? movingOn(over, free) : undefined;
     const answer = await before(over.write(attempt.id), until).catch(
       (): Answer => ({ outcome: 'indeterminate', why: `no answer within ${deadlineMs} ms` }),
@@ -149,7 +149,7 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     }
   }
 
-  /** By one that the proxy led to; the next connection may lead to another. */
+  /** The proxy routed to a read-only server. Drop the connection, since the next one may reach another server. */
   function turnedAway(over: Line): void {
     drop(over);
     writable = true;
@@ -180,7 +180,7 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     patientBusy = false;
   }
 
-  /** No deadline; once writing stops, what is left of the usual one. */
+  /** Waits without a timeout until writing stops, then for the remainder of the normal timeout. */
   function untilStopped(write: Promise<Answer>, sentAt: number): Promise<Answer> {
     return new Promise((resolve) => {
       let stop = () => {};
@@ -221,10 +221,10 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
   };
 }
 
-/** Also where something else has taken all the time: what is not waited for at all has no chance to answer. */
+/** The minimum timeout, so that an operation has a chance to finish even if earlier steps used up the time. */
 const leastMs = 50;
 
-/** Settles as the work does, or rejects at that time; the work goes on until its connection is closed. */
+/** Settles like `work`, or rejects at the deadline. The work itself continues until its connection is closed. */
 function before<T>(work: Promise<T>, until: number): Promise<T> {
   return new Promise((resolve, reject) => {
     const left = Math.max(leastMs, until - performance.now());

@@ -3,7 +3,7 @@ import type { Ledger, LedgerOptions } from '../systems/kit/drills/types.ts';
 import { openNotebook } from './ledger-notes.ts';
 import { openWriter } from './ledger-writer.ts';
 
-/** The ledger over a store: turns for each member at the rate, on a schedule that neither drifts nor catches up. */
+/** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */
 export function keepLedger(store: LedgerStore, { access, run, perSecond, deadlineMs, most }: LedgerOptions): Ledger {
   const notebook = openNotebook(run, most);
   const writers = access.map(({ member: { name } }) => openWriter({ store, member: name, deadlineMs, notebook }));
@@ -15,7 +15,7 @@ export function keepLedger(store: LedgerStore, { access, run, perSecond, deadlin
       for (const writer of writers) writer.turn();
       return;
     }
-    // To the next member that is free and believed to be there; the others on the way are only asked.
+    // Round robin: write to the next idle member believed to be writable. Members passed over only get a check.
     for (let passed = 0; passed < writers.length; passed += 1) {
       const writer = writers[next % writers.length];
       next += 1;

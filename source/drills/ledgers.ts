@@ -5,15 +5,15 @@ import type { Ledger, LedgerOptions, Measured } from '../systems/kit/drills/type
 import { keepLedger } from './ledger.ts';
 import { behind, passing, writesOf } from './measured.ts';
 
-/** The ledger of a system; of `access`, only its members are used. Nothing is connected to yet. */
+/** Creates a system's ledger, using only that system's members from `access`. Does not connect yet. */
 export async function openLedger(system: Measured, options: LedgerOptions): Promise<Ledger> {
   const access = ofSystem(system, options.access);
   return keepLedger(await openStore(system, options.run, access), { ...options, access });
 }
 
 /**
- * The ledger of a proxy: written through its members, kept by the system behind, and read from there. null: it passes no writes
- * on, as far as can be told. @throws StackError if the proxy refuses the connection
+ * Creates a proxy's ledger: writes go through the proxy, and are stored in and read back from the backend system.
+ * Returns null if no write route through the proxy is known. @throws StackError if the proxy refuses the connection
  */
 export async function openLedgerThrough(
   proxy: Measured,
@@ -44,7 +44,7 @@ const inDatabase = (access: readonly Access[], database: string | undefined): re
     database === undefined || one.postgres === null ? one : { ...one, postgres: { ...one.postgres, database } },
   );
 
-/** Removes what a run left behind, without a ledger: after our own death. Safe to do twice. @throws StackError */
+/** Removes a run's test data without a ledger, such as after a crash of paws-top. Idempotent. @throws StackError */
 export async function cleanLedger(
   system: Measured,
   run: string,
@@ -54,16 +54,16 @@ export async function cleanLedger(
   await (await openStore(system, run, inDatabase(ofSystem(system, access), database))).clean();
 }
 
-/** The run by which a ledger's ids are kept: what is written through a proxy lies beside what is written past it. */
+/** Returns the run id for a ledger. A proxy gets its own, because its writes are stored alongside the direct ones. */
 export const runOf = (system: Measured, run: string): string =>
   passing(system) === null ? run : `${run}${system}`.slice(-48);
 
 async function openStore(system: Measured, run: string, access: readonly Access[]): Promise<LedgerStore> {
-  // It is read from a file, and becomes part of keys and table names.
+  // The run id may come from a file, and becomes part of keys and table names.
   if (!/^[a-z0-9]{1,48}$/i.test(run)) throw new StackError('internal', `not a run's name: ${run}`);
   return (await writesOf(system).ledger())(access, run);
 }
 
-/** The system's members that can be reached; nothing is written through the others. */
+/** Returns the system's reachable members. The others receive no writes. */
 const ofSystem = (system: Measured, access: readonly Access[]): readonly Access[] =>
   access.filter((way) => way.member.system === system && (way.postgres ?? way).endpoint !== null);

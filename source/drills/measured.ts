@@ -5,23 +5,23 @@ import type { Measured } from '../systems/kit/drills/types.ts';
 import type { Passing, Shape, System, Writes } from '../systems/system.ts';
 import { systemCalled, systems, systemTitle } from '../systems/systems.ts';
 
-/** The system that takes the writes in the end: that behind a proxy, else itself. */
+/** Returns the system that stores the writes: the backend of a proxy, or else the system itself. */
 export const behind = (system: Measured): Measured => systemCalled(system)?.writes?.through ?? system;
 
-/** How a proxy passes writes on; null: it is none. */
+/** Returns how a proxy forwards writes, or null if the system is not a proxy. */
 export function passing(system: Measured): Passing | null {
   const writes = systemCalled(system)?.writes;
   return writes?.through === undefined ? null : writes;
 }
 
-/** How the system that takes the writes in the end is written to. */
+/** Returns the write configuration of the system, or of its backend if it is a proxy. */
 export function writesOf(system: Measured): Writes {
   const writes = systemCalled(behind(system))?.writes;
   if (writes === undefined || writes.through !== undefined) throw new Error(`${system} takes no writes`);
   return writes;
 }
 
-/** Who takes the writes of an entry in a report. */
+/** Returns the report heading for a measured system, which names the component that receives the writes. */
 export const takerOf = (system: Measured): string => {
   const title = systemTitle(system);
   return passing(system) === null
@@ -30,8 +30,8 @@ export const takerOf = (system: Measured): string => {
 };
 
 /**
- * All systems, in the order of drills and their reports: what applications write to before what that stands on. After each come
- * its proxies, and who only watches over it.
+ * Returns all systems in the order used by drills and reports. Systems that applications write to come before their
+ * dependencies, and each is followed by its proxies and its monitoring systems.
  */
 export function systemsInOrder(): readonly string[] {
   const all = Object.entries<System>(systems);
@@ -51,7 +51,7 @@ export function systemsInOrder(): readonly string[] {
 export const measuredSystems = (): readonly Measured[] =>
   systemsInOrder().filter((system) => systemCalled(system)?.writes !== undefined);
 
-/** Whose writes tell of a system: those that it takes in the end, else those of who stands on it; null: nobody's. */
+/** Returns the system whose writes measure this one: itself, its backend, or a system that depends on it. Null if none. */
 export function toldBy(system: string): Measured | null {
   if (systemCalled(system)?.writes !== undefined) return behind(system);
   const above = Object.entries<System>(systems).find(
@@ -60,16 +60,16 @@ export function toldBy(system: string): Measured | null {
   return above?.[0] ?? null;
 }
 
-/** A system, what it stands on, and who stands on it where that alone takes writes: all that must be well for it to fail over. */
+/** Returns the systems that must be healthy for a failover: this one, its dependencies, and the one measured for it. */
 export function neededBy(system: string): readonly string[] {
   return [system, ...(systemCalled(system)?.standsOn ?? []), toldBy(system)].filter((one) => one !== null);
 }
 
-/** What is seen of a system's members; empty: the stack has none. */
+/** Returns a system's members in the snapshot. Empty if the stack does not have the system. */
 export const membersOf = (
   snapshot: Snapshot,
   system: string,
 ): readonly Pick<Member, 'name' | 'container' | 'aliases'>[] => snapshot[system as Name] ?? [];
 
-/** Its part of the report; null: it has none. */
+/** Returns a system's section of the report, or null if it has none. */
 export const partOf = (report: Report, system: string): Shape['report'] | null => report[system as Name] ?? null;

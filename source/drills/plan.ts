@@ -7,8 +7,8 @@ import { predict } from './prediction.ts';
 import { targetsOf } from './targets.ts';
 
 /**
- * A drill against the stack as it is seen: who is meant, what is predicted from the live configuration, what may still be
- * lost, and what stands in the way. The drill in the plan is fitted to the stack: it expects what this one promises. Pure.
+ * Plans a drill against the current state: its targets, predictions from the live configuration, the remaining
+ * tolerance, and any blockers. The plan's drill is adapted to expect what this stack guarantees. Has no side effects.
  */
 export function planDrill(drill: Drill, seen: Seen, facts: Facts): DrillPlan {
   const fit = fitted(drill, seen, facts);
@@ -27,7 +27,7 @@ export function planDrill(drill: Drill, seen: Seen, facts: Facts): DrillPlan {
   };
 }
 
-/** Of several hosts, those where something breaks. */
+/** In a multi-host stack, returns the names of the hosts where a fault is injected. */
 function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: Seen): string {
   const broken = new Set(breaks.flatMap(({ targets }) => targets.map(({ container }) => container)));
   return [...new Set(snapshot.containers.flatMap(({ name, host }) => (broken.has(name) ? (host ?? []) : [])))].join(
@@ -35,13 +35,13 @@ function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: Seen): string {
   );
 }
 
-/** The only target's name; the drill's id when there are several, or none yet. */
+/** Returns the single target's name, or the drill's id if there are several targets or none. */
 function nameOf(drill: Drill, breaks: DrillPlan['breaks']): string {
   const names = [...new Set(breaks.flatMap(({ targets }) => targets.map((target) => target.name)))];
   return names.length === 1 && names[0] !== undefined ? names[0] : drill.id;
 }
 
-/** Why what was confirmed is no longer what would be done. */
+/** Returns the reasons why the confirmed plan no longer matches the current one. Empty if it still does. */
 export function whatMoved(planned: DrillPlan, now: DrillPlan): readonly string[] {
   if (now.missing.length > 0) return now.missing;
   const targets = (plan: DrillPlan) => plan.breaks.flatMap((one) => one.targets);

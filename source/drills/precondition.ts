@@ -10,10 +10,10 @@ import { membersOf, neededBy, partOf } from './measured.ts';
 import { requestCalled } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';
 
-/** Reasons told of one system; the rest is on the screen anyway. */
+/** The number of verdict reasons quoted per system. The rest are shown in the TUI anyway. */
 const mostReasons = 2;
 
-/** Everything that stands in the way, as sentences that say what to do; empty: the drill can be run. */
+/** Returns a message, with a remedy, for each unmet precondition. Empty if the drill can run. */
 export function missingFor(drill: Drill, breaks: DrillPlan['breaks'], seen: Seen, facts: Facts): readonly string[] {
   const concerned = systemsOf(drill, breaks, seen);
   const said = [
@@ -33,7 +33,7 @@ export function missingFor(drill: Drill, breaks: DrillPlan['breaks'], seen: Seen
   return [...new Set(said)];
 }
 
-/** Systems that take part: broken, watched, or needed by those to fail over. */
+/** Returns the systems involved: those that get a fault, are measured, or are needed for their failover. */
 function systemsOf(drill: Drill, breaks: DrillPlan['breaks'], { snapshot }: Seen): readonly string[] {
   const direct = [
     ...breaks.flatMap(({ targets }) => targets.map((target) => target.system)),
@@ -64,7 +64,7 @@ function journal({ journal: entries }: Facts): readonly string[] {
   ];
 }
 
-/** One that is not ok; a member that was not heard just now makes it so. */
+/** Blocks the drill if a system's verdict is not ok. One member missing the latest poll is enough for that. */
 function verdict(system: string, { report }: Seen): readonly string[] {
   const level = partOf(report, system)?.verdict ?? 'ok';
   if (level === 'ok') return [];
@@ -75,7 +75,7 @@ function verdict(system: string, { report }: Seen): readonly string[] {
 
 const concerns = (reason: Reason, system: string): boolean => reason.system === system || reason.system === 'engine';
 
-/** Who hands over needs somebody to hand over to. */
+/** A switchover needs a failover candidate. */
 function successor(drill: Drill, seen: Seen): readonly string[] {
   return drill.breaks.flatMap(({ fault, target }) => {
     const system = typeof target === 'string' ? roleOf(target).system : systemOf(target.member, seen);
@@ -89,7 +89,7 @@ function successor(drill: Drill, seen: Seen): readonly string[] {
   });
 }
 
-/** A selector that finds nobody. */
+/** Returns the message for a selector that matches no member. */
 function nobody(drill: Drill, index: number): readonly string[] {
   const target = drill.breaks[index]?.target;
   if (target === undefined) return [];
@@ -138,7 +138,7 @@ function netem(drill: Drill, { netem: has }: Facts): readonly string[] {
     : ['this kernel cannot delay packets: load its module sch_netem, or use network-loss or network-rate'];
 }
 
-/** Members that a system may lose at once; null: nobody counts on that. */
+/** Returns how many members a system can lose at once, or null if the system defines no tolerance. */
 export function canLoseOf(system: string, report: Seen['report']): number | null {
   const canLose = systemCalled(system)?.canLose;
   const part = partOf(report, system);

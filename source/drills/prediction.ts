@@ -2,7 +2,7 @@ import type { Drill, DrillPlan, Facts, Measured, Prediction, Seen } from '../sys
 import { breakables } from './breakables.ts';
 import { behind, measuredSystems, passing } from './measured.ts';
 
-/** Where the faults come one after the other, it is the last that decides, and the first from which is counted. */
+/** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */
 function later(prediction: Prediction, lastMs: number): Prediction {
   if (lastMs === 0 || prediction.maxMs === 0) return prediction;
   const { minMs, maxMs, boundMs, why } = prediction;
@@ -16,8 +16,8 @@ function later(prediction: Prediction, lastMs: number): Prediction {
 }
 
 /**
- * How long writes will be out, for each system that the drill watches: from the injection to the first write that lasts,
- * or, where writes are out until the fault is mended, to the first one after that.
+ * Predicts the write downtime of each measured system: from the injection to the first write that survives, or, if
+ * writes stay down until the fault is undone, to the first write after the undo.
  */
 export function predict(drill: Drill, breaks: DrillPlan['breaks'], seen: Seen, facts: Facts): DrillPlan['predictions'] {
   const broken = breaks.flatMap(({ fault, targets }) => targets.map(({ name, system }) => ({ fault, name, system })));
@@ -34,8 +34,8 @@ export function predict(drill: Drill, breaks: DrillPlan['breaks'], seen: Seen, f
   );
 }
 
-/** What is under way then has ended by now. ms */
+/** The default time for in-flight writes to finish after the injection, in ms. */
 const atOnce = 1000;
-/** Where a drill stops all writes until it is mended: by when they have stopped, from the injection. ms */
+/** For a drill that blocks all writes until healed: the time by which they must stop, in ms since the injection. */
 export const stopsByMs = (system: Measured, seen: Seen): number =>
   breakables.get(behind(system))?.stopsByMs?.(seen) ?? atOnce;

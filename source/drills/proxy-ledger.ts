@@ -3,7 +3,7 @@ import type { Ledger } from '../systems/kit/drills/types.ts';
 import { openLedgerThrough } from './ledgers.ts';
 import { behind } from './measured.ts';
 
-/** Returns the ledger, or why the proxy cannot be measured, which does not keep the drill from running. */
+/** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
 export async function openProxyLedger(
   ...[system, options]: Parameters<typeof openLedgerThrough>
 ): Promise<Ledger | string> {

@@ -1,8 +1,8 @@
 import type { Drill } from '../systems/kit/drills/types.ts';
 
 /**
- * Draws drills with a seed: the same seed and the same drills, in whatever order, give the same list on every machine.
- * Only what stays within the tolerance is drawn, and nothing twice in a row. Empty when there is nothing to draw from.
+ * Picks random drills from a seed. The same seed and set of drills, in any order, give the same list on every machine.
+ * Only picks drills within the tolerance, and avoids immediate repeats. Empty if no drill qualifies.
  */
 export function drawDrills(options: {
   readonly seed: number;
@@ -23,7 +23,7 @@ export function drawDrills(options: {
   return drawn;
 }
 
-/** A generator of numbers in [0, 1) from 32 bits of state: integer arithmetic only, so the same everywhere. */
+/** A PRNG for numbers in [0, 1) with 32 bits of state. It uses only integer arithmetic, so it is portable. */
 function mulberry32(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

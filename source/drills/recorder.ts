@@ -13,11 +13,11 @@ import { behind } from './measured.ts';
 import { laneOf, tally } from './report/tally.ts';
 
 const liveSliceMs = 250;
-/** At most so much of the lane is on screen: two minutes. */
+/** The live chart of writes shows at most the last two minutes. */
 const liveLaneMs = 120_000;
 const mostMoments = 500;
 
-/** What happens in a drill, noted as it happens, and told at most four times a second. Times are monotonic ms. */
+/** Records a drill's events and publishes its progress, throttled to four times per second. Times are monotonic ms. */
 export type Recorder = ReturnType<typeof createRecorder>;
 
 export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProgress) => void) {
@@ -44,7 +44,7 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
   const since = (at: number | null | undefined): number | null =>
     at === null || at === undefined || injectedAt === null ? null : Math.max(0, Math.round(at - injectedAt));
 
-  /** `writableAt`: as the ledger proves it. */
+  /** `writableAt` is the time at which the ledger shows that writes resumed. */
   function phasesOf(system: Measured, writableAt: number | null): Phases {
     return {
       detectedMs: firstOf(behind(system), 'detected'),
@@ -54,7 +54,7 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
     };
   }
 
-  /** Before anybody has read back what was written, every acknowledged write is taken to have lasted. */
+  /** Until the final read, assumes that every acknowledged write survived. */
   function livePhases(ledger: Ledger): Phases {
     if (injectedAt === null) return phasesOf(ledger.system, null);
     const attempts = ledger.attempts();
@@ -141,5 +141,5 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
   };
 }
 
-/** Monotonic ms as epoch ms, by the wall clock of now. */
+/** Converts monotonic ms to epoch ms, using the current wall clock. */
 export const epochOf = (at: number): number => Date.now() - (performance.now() - at);

@@ -9,27 +9,27 @@ import { behind, partOf, passing, toldBy } from './measured.ts';
 import type { Recorder } from './recorder.ts';
 import { requestCalled } from './requests.ts';
 
-/** Faults after which the old primary lives on, unaware, and may still take writes. */
+/** Faults that leave the old primary running and unaware of the failover, so it may still accept writes (split brain). */
 const unaware: ReadonlySet<Fault['kind']> = new Set(['pause', 'partition', 'isolate']);
 
-/** Whether the old primary may go on acknowledging what will not last. */
+/** Whether the old primary may keep acknowledging writes that will be lost. */
 export const leavesOldPrimary = ({ kind }: Fault): boolean =>
   unaware.has(kind) || requestCalled(kind)?.request.leavesOldPrimary === true;
 
-/** Who takes the writes in the end, as the report has it; null while nobody knows. */
+/** Returns the leader of the system (or of a proxy's backend) according to the report. Null if unknown. */
 export function leaderOf(report: Report, system: Measured): string | null {
   const [leader] = Object.values(breakables.get(behind(system))?.roles ?? {});
   return leader?.of(report)[0] ?? null;
 }
 
-/** Every member of the system is back, follows, and is agreed on, also by who only watches over it. */
+/** Whether the verdict is ok for the system, its backend, and the systems that monitor it: all members are back and agree. */
 const isRedundant = ({ report }: Seen, system: Measured): boolean =>
   partOf(report, system) !== null &&
   Object.keys(systems)
     .filter((one) => one === system || one === behind(system) || (toldBy(one) === system && passing(one) === null))
     .every((one) => (partOf(report, one)?.verdict ?? 'ok') === 'ok');
 
-/** Somebody takes the system's writes, whatever else is missing. */
+/** Whether the system accepts writes, even if it is degraded. */
 export function isWritable({ report }: Seen, system: Measured): boolean {
   const part = partOf(report, behind(system));
   if (part?.writable !== undefined) return part.writable === true;
@@ -47,15 +47,15 @@ type Given = {
 };
 
 const lookMs = 100;
-/** Writes must flow for so long before anything is broken, and again to count as going on. */
+/** Writes must succeed for this long before a fault is injected, and for `steadyMs` afterwards to count as resumed. */
 const leadInMs = 2_000;
 const leadInDeadlineMs = 20_000;
 const steadyMs = 1_000;
 const hiccupDeadlineMs = 10_000;
-/** Everything must be back so long after the healing. */
+/** The time allowed for full recovery after healing. */
 const backDeadlineMs = 120_000;
 
-/** Resolves when every ledger's writes are acknowledged. @throws StackError when they are not */
+/** Resolves once every ledger's writes are steadily acknowledged. @throws StackError on timeout */
 export async function writingSteadily(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
   const flows = (ledger: Ledger): boolean => {
     const acks = ledger.attempts().filter(({ outcome }) => outcome === 'acked');
@@ -84,14 +84,14 @@ export async function held(given: Given): Promise<void> {
   await until(() => ledgers.every(isDecided), Number.POSITIVE_INFINITY, signal);
 }
 
-/** Waits briefly for a recent acknowledgement in every ledger, so that a drill does not end in the middle of a hiccup. */
+/** Waits briefly for a recent acknowledgement in every ledger, so that a drill does not end during a short stall. */
 export async function writesFlow(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
   const flows = (ledger: Ledger): boolean =>
     performance.now() - (ledger.attempts().findLast(({ outcome }) => outcome === 'acked')?.endedAt ?? 0) < steadyMs;
   await until(() => ledgers.every(flows), hiccupDeadlineMs, signal);
 }
 
-/** Since when each system has been redundant, monotonic ms; null: it is not. As the watch tells it, until `stop`. */
+/** Tracks since when each system has been redundant (monotonic ms; null while it is not), until `stop` is called. */
 export function followRedundancy(watch: Watch, systems: readonly Measured[]) {
   const since: Record<Measured, number | null> = {};
   const ended = new AbortController();
@@ -105,7 +105,7 @@ export function followRedundancy(watch: Watch, systems: readonly Measured[]) {
         since[system] = null;
       }
     };
-    follow().catch(() => {}); // stopped
+    follow().catch(() => {}); // rejects when stopped
   }
   return {
     since: (system: Measured): number | null => since[system] ?? null,
@@ -113,7 +113,7 @@ export function followRedundancy(watch: Watch, systems: readonly Measured[]) {
   };
 }
 
-/** Waits until every system is redundant again and notes when; false: not within two minutes, or the drill was stopped. */
+/** Waits until every system is redundant again, and records when. Returns false after two minutes or if the drill is stopped. */
 export async function backAgain({
   plan,
   watch,
@@ -133,13 +133,13 @@ export async function backAgain({
         const fulfilled = (seen: Seen) => seen.snapshot.at >= healedAt && isRedundant(seen, system);
         const seen = await watch.until(fulfilled, backDeadlineMs, signal);
         const since = redundancy.since(system) ?? 0;
-        // One is back before the others are mended; who never was away counts from the healing on.
+        // A system may recover before the others are healed. One that never lost redundancy counts from the healing.
         if (seen !== null) recorder.redundant(system, since > injectedAt ? since : performance.now());
         return seen !== null;
       }),
     );
     const names = new Set(plan.breaks.flatMap(({ targets }) => targets.flatMap(({ container }) => container || [])));
-    // What was not well before, beside that which is drilled, does not have to be afterwards.
+    // If an unrelated part of the stack was unhealthy before the drill, do not require an overall ok verdict.
     const wasWell = before.report.verdict.level === 'ok';
     const whole = ({ report }: Seen) =>
       (report.verdict.level === 'ok' || !wasWell) &&
@@ -152,7 +152,7 @@ export async function backAgain({
   }
 }
 
-/** The final read, from the one primary that everybody agrees on; null where there is none. */
+/** Reads the ledger's writes back from the agreed primary. Returns null if there is none or the read fails. */
 export async function readBack(
   ledger: Ledger,
   seen: Seen | null,
@@ -174,7 +174,7 @@ export async function readBack(
   }
 }
 
-/** Writes that were sent after the last fault have been acknowledged for a while, by whoever is expected to do so. */
+/** Whether the expected member has been acknowledging writes sent after the last fault for at least `steadyMs`. */
 function writesAgain(ledger: Ledger, { injectedAt, before, plan }: Given): boolean {
   const lastAt = injectedAt + Math.max(0, ...plan.drill.breaks.map(({ afterMs = 0 }) => afterMs));
   const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.spread;
@@ -188,13 +188,13 @@ function writesAgain(ledger: Ledger, { injectedAt, before, plan }: Given): boole
   );
 }
 
-/** From the first acknowledgement to the last; -1 without one. */
+/** Returns the time from the first acknowledgement to the last, or -1 if there is none. */
 function spanOf(acks: readonly Attempt[]): number {
   const [first, last] = [acks[0], acks.at(-1)];
   return first === undefined || last === undefined ? -1 : (last.endedAt ?? 0) - (first.endedAt ?? 0);
 }
 
-/** Whether it came about within the time; false when it did not, or the drill is stopped. */
+/** Polls until the condition holds. Returns false on timeout or if the drill is stopped. */
 async function until(fulfilled: () => boolean, deadlineMs: number, signal: AbortSignal): Promise<boolean> {
   const deadline = performance.now() + deadlineMs;
   while (!signal.aborted && performance.now() < deadline) {

@@ -2,7 +2,7 @@ import type { DrillReport, DrillVerdict, Measured, SystemResult } from '../syste
 import { measuredSystems } from './measured.ts';
 import { median } from './words.ts';
 
-/** The figures of a system that are worth comparing from run to run, in the order of a recovery. Times in ms. */
+/** A system's metrics that are compared across runs, in the order they occur during recovery. Times are in ms. */
 export const figures = {
   detectedMs: ({ phases }) => phases.detectedMs,
   electedMs: ({ phases }) => phases.electedMs,
@@ -14,7 +14,7 @@ export const figures = {
 } as const satisfies Record<string, (result: SystemResult) => number | null>;
 export type Figure = keyof typeof figures;
 
-/** What each is called in a table. */
+/** Each metric's label in tables. */
 export const figureNames: readonly (readonly [Figure, string])[] = [
   ['detectedMs', 'detected'],
   ['electedMs', 'elected'],
@@ -25,19 +25,19 @@ export const figureNames: readonly (readonly [Figure, string])[] = [
   ['lost', 'lost writes'],
 ];
 
-/** `of`: in how many runs it was measured. */
+/** `of` is the number of runs in which the metric was measured. */
 export type Spread = { readonly min: number; readonly median: number; readonly max: number; readonly of: number };
 
 export type Summary = {
   readonly runs: number;
-  /** The worst of them. */
+  /** The worst verdict of all runs. */
   readonly verdict: DrillVerdict;
   readonly verdicts: Readonly<Record<DrillVerdict, number>>;
-  /** null: measured in no run. */
+  /** A metric is null if no run measured it. */
   readonly systems: readonly ({ readonly system: Measured } & Readonly<Record<Figure, Spread | null>>)[];
 };
 
-/** The contract of `drill --repeat N --json`. */
+/** The JSON output format of `drill --repeat N --json`. */
 export type Repeated = {
   readonly schema: 1;
   readonly drill: string;
@@ -45,10 +45,10 @@ export type Repeated = {
   readonly summary: Summary;
 };
 
-/** What went wrong between drills: an `until` that timed out, or Ctrl+C before the last step. It counts like a run's verdict. */
+/** A problem between drills: an `until` that timed out, or Ctrl+C before the last step. It counts like a run's verdict. */
 export type StepProblem = Pick<DrillReport, 'verdict' | 'why'>;
 
-/** The same drill run several times, as one value. */
+/** Combines several runs of one drill into a single result. */
 export const repeated = (
   drill: string,
   runs: readonly DrillReport[],
@@ -60,7 +60,7 @@ export const repeated = (
   summary: { ...summary(runs), verdict: worst([...runs, ...problems]) },
 });
 
-/** Minimum, median and maximum of each figure of each system over the runs in which it was measured. */
+/** Computes the minimum, median and maximum of each system's metrics, over the runs that measured them. */
 export function summary(runs: readonly DrillReport[]): Summary {
   const times = (verdict: DrillVerdict) => runs.filter((report) => report.verdict === verdict).length;
   const verdicts = Object.fromEntries(worstFirst.map((verdict) => [verdict, times(verdict)])) as Summary['verdicts'];
@@ -75,7 +75,7 @@ export function summary(runs: readonly DrillReport[]): Summary {
 
 const worstFirst = ['failed', 'inconclusive', 'not-run', 'passed'] as const satisfies DrillVerdict[];
 
-/** What several drills come to: one that failed outweighs all others. Of none: not run. */
+/** Returns the worst verdict, where `failed` outranks all others. Returns `not-run` for an empty list. */
 export const worst = (reports: readonly Pick<DrillReport, 'verdict'>[]): DrillVerdict =>
   worstFirst.find((verdict) => reports.some((report) => report.verdict === verdict)) ?? 'not-run';
 

@@ -3,11 +3,11 @@ import { systemCalled, systems } from '../systems/systems.ts';
 import type { FaultGround } from './faults/faults.ts';
 import { systemsInOrder } from './measured.ts';
 
-/** The names of all faults that are requests to the systems themselves. */
+/** Returns the names of all faults that are injected by sending a request to the system itself. */
 export const requestNames = (): readonly string[] =>
   systemsInOrder().flatMap((system) => Object.keys(systemCalled(system)?.requests ?? {}));
 
-/** Who is asked, and how; null: it is no request. */
+/** Looks up a request fault and the system that handles it; null if `name` is not a request fault. */
 export function requestCalled(name: string): { readonly system: string; readonly request: Request } | null {
   for (const [system, { requests }] of Object.entries<System>(systems)) {
     const request = requests?.[name];
@@ -16,7 +16,7 @@ export function requestCalled(name: string): { readonly system: string; readonly
   return null;
 }
 
-/** All of them on this ground; what each takes is loaded when it is made. */
+/** Binds all request faults to a context. Each request loads its dependencies only when it runs. */
 export const requestsOver = (ground: RequestGround): FaultGround['requests'] =>
   Object.fromEntries(
     requestNames().flatMap((name) => {

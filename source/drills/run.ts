@@ -38,34 +38,34 @@ import { openWatches } from './watches.ts';
 
 export type RunOptions = {
   readonly plan: DrillPlan;
-  /** At what others have left behind; who else drills is told by the lock. Never rejects. */
+  /** Rechecks for faults left by other processes; concurrent drills are detected by the lock instead. Never rejects. */
   readonly lookAgain: () => Promise<void>;
-  /** The same drill against what is seen now: roles are read again before anything is broken. */
+  /** Plans the same drill against the current state, so that roles are up to date before any fault is injected. */
   readonly replan: (seen: Seen, last: Partial<Facts>) => DrillPlan;
   readonly ground: Ground;
   readonly journal: Journal;
-  /** Runs the dead-man in this program. */
+  /** The command line that starts this program as the watchdog. */
   readonly deadManArgv: readonly string[];
-  /** Makes the image that network faults need, unless it is there. */
+  /** Builds the image that network faults need, unless it already exists. */
   readonly ensureNettools: (onStep: (text: string) => void) => Promise<void>;
   readonly perSecond: number;
-  /** Applications that are asked all the while. */
+  /** Returns the applications to health-check throughout the drill. */
   readonly apps: () => Promise<readonly App[]>;
   readonly onProgress: (progress: DrillProgress) => void;
-  /** Aborted: heal, and end. */
+  /** Aborting this signal heals the faults and ends the drill. */
   readonly signal: AbortSignal;
 };
 
-/** What a client of ours would wait. */
+/** Timeout for one write attempt, modelled on a typical client. */
 const attemptDeadlineMs = 1_000;
 const mostAttempts = 200_000;
-/** A member may answer so much too late and be well. */
+/** How long to wait for a slow response before concluding that a member is unhealthy. */
 const hiccupMs = 2_000;
 
 /**
- * Runs one drill to its end: writes, breaks, measures, heals, reads back. Whatever happens on the way, what was broken is
- * mended before this resolves. Never rejects: what went wrong is in the report. Its progress is told from the call on, so that
- * nothing else takes the stack for free.
+ * Runs one drill: starts writes, injects the faults, measures, heals and reads the writes back. Faults are always
+ * undone before this resolves. Never rejects; errors go into the report. Progress is emitted from the moment of the
+ * call, so that no other operation assumes the stack is idle.
  */
 export async function runDrill(options: RunOptions): Promise<DrillReport> {
   const recorder = createRecorder(options.plan, options.onProgress);
@@ -82,10 +82,10 @@ export async function runDrill(options: RunOptions): Promise<DrillReport> {
     try {
       await close();
     } catch (error) {
-      recorder.note('paws-top', toProblem(error).message); // the next one is to be closed all the same
+      recorder.note('paws-top', toProblem(error).message); // keep closing the remaining resources
     }
   }
-  // Every output, live or stored, gets this one value: nothing may change the verdict afterwards.
+  // All outputs, live and stored, get this same report; nothing may change the verdict after this point.
   const final: DrillReport = {
     ...withLimits({ ...report, why: [report.why, ...opened.unmeasured].join(' ') }, options.plan.drill.limits),
     ...(hostLoad === undefined ? {} : { hostLoad }),
@@ -103,7 +103,7 @@ function whyEnded(error: unknown, signal: AbortSignal): string {
 
 type Opened = {
   ledgers: readonly Ledger[];
-  /** Why proxies were left out, in sentences. */
+  /** One sentence per proxy that could not be measured, giving the reason. */
   readonly unmeasured: string[];
   load?: ReturnType<typeof measureHostLoad>;
   readonly close: (() => unknown)[];
@@ -155,7 +155,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     if (unwell.length > 0) return notRun(plan, ground.project, recorder, unwell);
 
     await watch.refresh();
-    // An answer may have been late in just this moment.
+    // One late response can look like a state change, so wait briefly for the state to match the plan.
     const unmoved = (seen: Seen) => whatMoved(plan, replan(seen, {})).length === 0;
     const before = (await watch.until(unmoved, hiccupMs, signal)) ?? watch.latest();
     if (before === null) return notRun(plan, ground.project, recorder, ['nothing is seen of the stack']);
@@ -179,7 +179,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     const healingAt = broken.mends ? performance.now() : null;
     const first = await healed(safety, recorder);
     const back = await backAgain({ ...given, redundancy });
-    // The engine may be back by now, or the dead-man have done it.
+    // Retry a failed heal: the engine may be reachable again, or the watchdog may have undone the fault.
     const undone = first === 'failed' && (await healed(safety, recorder)) !== 'failed' ? 'undone' : first;
 
     if (back) await writesFlow(ledgers, signal);
@@ -191,7 +191,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     const after = watch.latest();
     const writtenUntil = performance.now();
     await Promise.all(ledgers.map((ledger) => ledger.stop()));
-    // Before everybody is back, a member may not know yet that it is no primary any more.
+    // Until all members have recovered, a demoted member may still act as primary, so the read would be unreliable.
     const cutShort = signal.aborted && !back;
     const reads = await Promise.all(ledgers.map((ledger) => (cutShort ? null : readBack(ledger, after, recorder))));
     const found = ledgers.map((ledger, index): Found => {
@@ -213,7 +213,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
       after,
       perSecond,
       writtenUntil,
-      // Who stops a drill is not kept waiting for everybody to be back.
+      // If the user stopped the drill, do not require all members to have recovered.
       healed: undone !== 'failed' && (back || signal.aborted),
       healingAt,
       stopped: signal.aborted,
@@ -221,7 +221,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
     });
     return await withStranded(report, after, { ...ground, ways: access, signal, note: recorder.note }).then(withCures);
   } catch (error) {
-    // Again, as far as it was not done: nothing may stay broken because it could not be measured.
+    // Undo any remaining faults: a measurement error must not leave the stack broken.
     const undone = await healed(safety, recorder);
     return brokenOff(plan, ground.project, recorder, { why: whyEnded(error, signal), healed: undone !== 'failed' });
   } finally {
@@ -229,7 +229,7 @@ async function drill(options: RunOptions, recorder: Recorder, opened: Opened): P
   }
 }
 
-/** What could not be undone stays in the journal, for the dead-man and the next heal. */
+/** Undoes the faults. Those that cannot be undone stay in the journal for the watchdog and the next heal. */
 async function healed(safety: Safety, recorder: Recorder): Promise<'undone' | 'meddled' | 'failed'> {
   try {
     if (await safety.heal()) return 'undone';
@@ -264,14 +264,14 @@ async function openLedgers(
   return opened.ledgers;
 }
 
-/** Longer than any drill takes beside its fault; whoever dies before is cleaned up after at once. */
+/** Exceeds the duration of any drill apart from its fault. If the process dies sooner, cleanup runs immediately. */
 const cleaningMs = 900_000;
 
 function noteCleaning(ledgers: readonly Ledger[], run: string, safety: Safety, withinMs: number): Promise<string> {
   const undo = ledgers.map(({ system, database }) => ({
     op: 'clean-ledger' as const,
     name: `ledger of ${system}`,
-    system: behind(system), // who keeps them, whatever led there
+    system: behind(system), // the system that stores the writes, not the proxy in front of it
     run: runOf(system, run),
     ...(database === undefined ? {} : { database }),
   }));
@@ -288,7 +288,7 @@ async function clean(ledgers: readonly Ledger[], entry: string, safety: Safety, 
     );
     await safety.forget(entry);
   } catch (error) {
-    // It stays in the journal, for the next heal.
+    // The entry stays in the journal, so the next heal retries the cleanup.
     recorder.note('paws-top', `the test writes could not be removed: ${toProblem(error).message}`);
   }
 }

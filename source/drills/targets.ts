@@ -4,19 +4,19 @@ import { systems } from '../systems/systems.ts';
 import { breakables } from './breakables.ts';
 import { membersOf, systemsInOrder } from './measured.ts';
 
-/** Every role that somebody can have. */
+/** Returns all role selectors, in the form `system.role`. */
 export const selectors = (): readonly Extract<Selector, string>[] =>
   systemsInOrder().flatMap((system) =>
     Object.keys(breakables.get(system)?.roles ?? {}).map((role) => `${system}.${role}` as const),
   );
 
-/** The system that a role is in, and the role. */
+/** Resolves a role selector to its system and role definition. */
 export function roleOf(selector: Extract<Selector, string>) {
   const [system = '', name = ''] = selector.split('.');
   return { system, role: breakables.get(system)?.roles[name] };
 }
 
-/** Who is meant by a selector, by the roles as they are seen now; none: nobody has that role. */
+/** Returns the members that match a selector in the current state; empty if no member matches. */
 export function targetsOf(selector: Selector, seen: Seen): readonly Target[] {
   if (typeof selector === 'string') {
     const { system, role } = roleOf(selector);
@@ -30,12 +30,12 @@ export function targetsOf(selector: Selector, seen: Seen): readonly Target[] {
   return named(system, names, seen);
 }
 
-/** Whose member that is; null: nobody's. */
+/** Returns the system that a member belongs to; null if the member is unknown. */
 export const systemOf = (member: string, seen: Seen): string | null =>
   Object.keys(systems).find((system) => membersOf(seen.snapshot, system).some((one) => isCalled(one, member, seen))) ??
   null;
 
-/** A member of a scaled service also answers to its replica name, `cache-2`. */
+/** A member of a scaled service also matches its replica name, such as `cache-2`. */
 const isCalled = (member: Pick<Member, 'name' | 'container'>, wanted: string, { snapshot }: Seen): boolean =>
   member.name === wanted ||
   snapshot.containers.some(({ name, replica }) => name === member.container && replica === wanted);

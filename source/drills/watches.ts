@@ -8,14 +8,14 @@ type Watching = { close(): void };
 export type WatchesOptions = {
   readonly access: readonly Access[];
   readonly systems: readonly Measured[];
-  /** `at` is the monotonic ms at which it was received. */
+  /** The signal's `at` is the time it was received, in monotonic ms. */
   readonly onSignal: (signal: Signal) => void;
 };
 
 /**
- * The clocks of a drill: who notices and who is elected, as the systems themselves tell it. Resolves when the watches
- * stand, or have failed once, within about 2 s; those that fail are told by a note and tried again. Nothing is told after
- * `close`. Never rejects.
+ * Opens the watches that time failure detection and leader election, as reported by the systems themselves. Resolves
+ * within about 2 s, once each watch is open or has failed once. A failed watch emits a note and is retried. No signal
+ * is emitted after `close`. Never rejects.
  */
 export async function openWatches({ access, systems: watched, onSignal }: WatchesOptions): Promise<Watching> {
   let closed = false;

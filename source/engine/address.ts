@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 
 const listed = 'members:';
-/** How a file of members stands where an engine's address does. */
+/** Encodes the path of a members file so that it can be used in place of an engine address. */
 export const listedAddress = (path: string): string => `${listed}${path}`;
 export const listedPath = (address: string | null): string | null =>
   address?.startsWith(listed) ? address.slice(listed.length) : null;
 
 export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
 
-/** Variables that are set at the start: the address of an engine over ssh, and the project's file that has named the hosts. */
+/** Environment variables set at startup: the address of an ssh engine, and the project file that listed the hosts. */
 export const chosen = { farEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
 
-/** Several engines where the address of one stands, as in the journal. */
+/** Joins several engine addresses into one string, for places that store a single address, such as the journal. */
 export function joinHosts(hosts: readonly string[]): string {
   const withScheme = (host: string) =>
     host.includes('://') ? host : `${host.startsWith('/') ? 'unix' : 'tcp'}://${host}`;
@@ -21,15 +21,15 @@ export function joinHosts(hosts: readonly string[]): string {
 }
 export const hostsIn = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
 
-/** The machine that an address names; null for a socket. */
+/** Returns the host name in an address; null for a local socket. */
 export const hostIn = (address: string): string | null =>
   /^(unix|npipe):/.test(address) ? null : URL.parse(address)?.hostname.replace(/^\[|\]$/g, '') || null;
 
-/** `ssh://[user@]host[:port][/socket]` as ssh takes it. @throws StackError `usage` */
+/** Parses `ssh://[user@]host[:port][/socket]` into ssh arguments. @throws StackError `usage` */
 export function sshTarget(address: string): { login: readonly string[]; host: string; socket: string | null } {
   const form = /^ssh:\/\/(?:(\w[\w.@+-]*)@)?(?:(\w[\w.-]*)|\[([\da-fA-F:.]+)\])(?::(\d{1,5}))?(\/[^:\n]*)?$/;
   const [whole, user, name, ipv6 = '', port, path = '/'] = form.exec(address.replaceAll('%40', '@')) ?? [];
-  // Not repeated: it may hold a password.
+  // The error omits the address because it may contain a password.
   if (whole === undefined || Number(port) > 65_535) {
     throw new StackError('usage', 'an engine over ssh is ssh://[user@]host[:port][/socket], without a password');
   }
@@ -37,17 +37,17 @@ export function sshTarget(address: string): { login: readonly string[]; host: st
   return { login, host: name ?? ipv6, socket: path === '/' ? null : path };
 }
 
-/** One place where an engine may answer, and who named it. */
+/** An address at which an engine may be listening, and where that address came from. */
 export type Candidate = {
   /** `unix:///var/run/docker.sock`, `ssh://ann@host`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
   readonly address: string;
   /** `--host`, `DOCKER_HOST`, `context NAME`, `usual place`. */
   readonly source: string;
-  /** Folder with ca.pem, cert.pem and key.pem, where TLS is wanted. */
+  /** Folder with ca.pem, cert.pem and key.pem; null without TLS. */
   readonly certificates: string | null;
 };
 
-/** What the search looks at, so that a test can lay it out. `read` is null where there is no such file. */
+/** The inputs of the engine search, injectable for tests. `read` returns null for a missing file. */
 export type Surroundings = {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly home: string;
@@ -56,9 +56,10 @@ export type Surroundings = {
 };
 
 /**
- * Where to look for an engine, in order. A place that somebody named is the only one tried: silently showing another
- * engine than the one asked for would be worse than none. Order as in the docker CLI (docker/cli cli/command/cli.go:
- * --host, DOCKER_HOST, DOCKER_CONTEXT, currentContext), then the usual sockets of Docker and Podman.
+ * Returns the engine addresses to try, in order. An explicitly configured address is the only one tried, because
+ * silently showing a different engine is worse than failing. Precedence follows the docker CLI (docker/cli
+ * cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, currentContext), then the default sockets of Docker and
+ * Podman.
  */
 export function candidates(host: string | null, { env, home, uid, read }: Surroundings): Candidate[] {
   const named = host ?? (env.DOCKER_HOST || null);
@@ -97,7 +98,7 @@ function usualPlaces(env: Surroundings['env'], home: string, uid: number | null)
     join(home, '.docker', 'run', 'docker.sock'),
     ...(runtime === null ? [] : [join(runtime, 'docker.sock'), join(runtime, 'podman', 'podman.sock')]),
     '/run/podman/podman.sock',
-    // A Podman machine on macOS, whose TMPDIR is each user's own.
+    // A Podman machine on macOS, where TMPDIR is private to each user.
     ...(env.TMPDIR?.includes('/var/folders/') ? [join(env.TMPDIR, 'podman', 'podman-machine-default-api.sock')] : []),
   ];
   return [...new Set(sockets)].map((path) => ({
@@ -107,7 +108,7 @@ function usualPlaces(env: Surroundings['env'], home: string, uid: number | null)
   }));
 }
 
-/** Checks an address and brings it into one form. Throws `usage` when it is none. */
+/** Validates and normalizes an engine address. @throws StackError `usage` if the address is invalid */
 function normalize(text: string, wantsTls: boolean): string {
   const value = text.trim();
   if (/^(unix|npipe):\/\/./.test(value)) return value;

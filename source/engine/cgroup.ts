@@ -1,24 +1,24 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What a container has used so far, from the kernel's own files. */
+/** A container's cumulative resource usage, read from kernel files. */
 export type RawUsage = {
   readonly cpuNs: number;
   readonly memoryBytes: number;
-  /** null where the container has no network of its own. */
+  /** null if the container has no network interface of its own. */
   readonly received: number | null;
   readonly sent: number | null;
 };
 
-/** A small file kept open: one read call a sample instead of five. */
+/** A small file that is kept open, so each sample costs one system call instead of five. */
 type OpenFile = { read(): string; close(): void };
 
 export type CgroupFiles = { read(): RawUsage; close(): void };
 
 /**
- * Opens what tells a container's usage: cgroup v1 or v2, and /proc/PID/net/dev. null when /proc/PID does not belong to
- * that container (the engine is not on this machine, or the process is gone) or a file is not there.
- * `root` stands for `/` in tests.
+ * Opens a container's usage files: cgroup v1 or v2, and /proc/PID/net/dev. Returns null if a file is missing or
+ * /proc/PID does not belong to the container (the engine is remote or the process has exited). `root` replaces `/` in
+ * tests.
  */
 export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | null {
   const opened: OpenFile[] = [];
@@ -31,15 +31,15 @@ export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | n
     const read = reader(id, pid, root, open);
     if (read !== null) return { read, close: () => closeAll(opened) };
   } catch {
-    // Not there, or not ours to read: the engine is asked instead.
+    // A file is missing or unreadable; the caller falls back to the engine API.
   }
   closeAll(opened);
   return null;
 }
 
 /**
- * How many processes of that container the kernel has killed for want of memory since it was started; `docker inspect` tells
- * only of the first of them. null: not known here.
+ * Counts the container's processes that the kernel OOM-killed since the container started (`docker inspect` reports
+ * only on its first process). Returns null if the count is not available on this machine.
  */
 export function outOfMemoryKills(id: string, pid: number, root = '/'): number | null {
   try {
@@ -49,12 +49,12 @@ export function outOfMemoryKills(id: string, pid: number, root = '/'): number | 
     const path = first ? pathOf('memory', 'memory.oom_control') : pathOf('', 'memory.events');
     return field(readFileSync(path, 'utf8'), 'oom_kill');
   } catch (error) {
-    if (error instanceof Error && 'code' in error) return null; // it has ended, or the engine is not here
+    if (error instanceof Error && 'code' in error) return null; // the process exited, or the engine is remote
     throw error;
   }
 }
 
-/** Where the control groups of a process lie. */
+/** Locates the control groups of a process. */
 function groupsOf(pid: number, root: string) {
   const paths = cgroupPaths(readFileSync(join(root, `proc/${pid}/cgroup`), 'utf8'));
   const mounts = cgroupMounts(readFileSync(join(root, 'proc/self/mountinfo'), 'utf8'));
@@ -92,7 +92,7 @@ function reader(id: string, pid: number, root: string, open: (path: string) => O
   });
 }
 
-/** As `docker stats` counts (docker/cli cli/command/container/stats_helpers.go, calculateMemUsageUnixNoCache). */
+/** Subtracts the cache like `docker stats` (docker/cli cli/command/container/stats_helpers.go, calculateMemUsageUnixNoCache). */
 export function withoutCache(used: number, inactive: number | null): number {
   return inactive !== null && inactive < used ? used - inactive : used;
 }
@@ -107,7 +107,7 @@ function cgroupPaths(text: string): Map<string, string> {
   return paths;
 }
 
-/** Controller → where it is mounted, and which part of the hierarchy is; from /proc/self/mountinfo (proc(5)). */
+/** Maps each controller to its mount point and mounted subtree, from /proc/self/mountinfo (proc(5)). */
 export function cgroupMounts(text: string): Map<string, { point: string; root: string }> {
   const mounts = new Map<string, { point: string; root: string }>();
   for (const line of text.split('\n')) {
@@ -124,14 +124,14 @@ function within(root: string, path: string): string {
   return root !== '/' && path.startsWith(`${root}/`) ? path.slice(root.length) : path;
 }
 
-/** A number out of lines of `name number`; null when there is none of that name. */
+/** Reads a value from lines of the form `name number`; null if no line has that name. */
 export function field(text: string, name: string): number | null {
   const at = text.startsWith(`${name} `) ? 0 : text.indexOf(`\n${name} `) + 1;
   if (at === 0 && !text.startsWith(`${name} `)) return null;
   return Number.parseInt(text.slice(at + name.length + 1), 10);
 }
 
-/** Bytes over all interfaces but the loopback, from /proc/PID/net/dev (proc(5)); null when there is no other. */
+/** Sums the bytes of all non-loopback interfaces in /proc/PID/net/dev (proc(5)); null if there are none. */
 export function networkBytes(text: string): { received: number | null; sent: number | null } {
   let [received, sent, seen] = [0, 0, false];
   for (const line of text.split('\n')) {
@@ -152,7 +152,7 @@ function openFile(path: string): OpenFile {
     close: () => closeSync(descriptor),
   };
 }
-/** Shared: reads are synchronous, one after the other. memory.stat is about 1.5 kB, net/dev 120 bytes an interface. */
+/** Safe to share because reads are synchronous. memory.stat is about 1.5 kB; net/dev is 120 bytes per interface. */
 const buffer = Buffer.allocUnsafe(16 * 1024);
 
 function closeAll(files: readonly OpenFile[]): void {

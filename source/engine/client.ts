@@ -10,7 +10,7 @@ import { type Candidate, hostIn } from './address.ts';
 import type { Line } from './ssh/line.ts';
 import { readText } from './surroundings.ts';
 
-/** Everything that docker-modem would otherwise take from DOCKER_HOST is set, also to undefined. */
+/** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */
 export function clientFor({ address, certificates }: Candidate, line: Line | null): Docker {
   const client = (options: object, agent: Agent): Docker =>
     new Docker({ host: undefined, port: undefined, socketPath: undefined, ...options, agent: opaque(agent) } as object);
@@ -20,17 +20,17 @@ export function clientFor({ address, certificates }: Candidate, line: Line | nul
     return client({ protocol: 'http', socketPath: pipe }, agent);
   }
   const target = { host: hostIn(address), port: new URL(address).port || '443', pathPrefix: '/' };
-  // Far away a new connection costs a round trip or more.
+  // Keep connections alive: with a remote engine, each new one costs at least one round trip.
   const kept = { keepAlive: true, maxFreeSockets: 16 };
   if (address.startsWith('tcp:')) return client({ ...target, protocol: 'http' }, new Agent(kept));
   const [ca, cert, key] = ['ca', 'cert', 'key'].map(
     (name) => readText(join(certificates ?? '', `${name}.pem`)) ?? undefined,
   );
-  // A TLS forwarder that asks for our certificate, as socat, may refuse a resumed session.
+  // A TLS proxy that requires a client certificate, such as socat, may reject a resumed session.
   return client({ ...target, ca, cert, key, protocol: 'https' }, new TlsAgent({ ...kept, maxCachedSessions: 0 }));
 }
 
-/** What tells the docker and podman commands of the same engine. They know no `https://`, and would log in anew for `ssh://`. */
+/** Environment that points the docker and podman CLIs at this engine. They reject `https://` and would log in again for ssh. */
 export async function clientEnvironment(
   { address, certificates }: Candidate,
   line: Line | null,
@@ -52,7 +52,7 @@ function toSocket(path: () => Promise<string>, maxFreeSockets: number): Agent {
   });
 }
 
-/** A socket whose backlog is full refuses with EAGAIN (connect(2)), as a forwarder's does; nothing was sent yet. */
+/** Retries on EAGAIN, which connect(2) returns when the backlog is full (as with forwarders). Nothing has been sent yet. */
 export async function connectUnixSocket(path: string): Promise<Socket> {
   for (let pauseMs = 5; ; pauseMs *= 1.5) {
     const socket = connect(path);
@@ -67,8 +67,8 @@ export async function connectUnixSocket(path: string): Promise<Socket> {
 }
 
 /**
- * docker-modem formats every request with `util.inspect` at full depth, for a debug line that nobody reads. Through the
- * agent that reaches all sockets: some 20 ms a call with 16 of them open.
+ * Hides the agent from `util.inspect`. docker-modem inspects every request at full depth for an unused debug message,
+ * and through the agent that traverses all sockets: about 20 ms per call with 16 open sockets.
  */
 function opaque(agent: Agent): Agent {
   return Object.assign(agent, { [inspect.custom]: () => 'Agent' });

@@ -11,15 +11,15 @@ import type { Engine } from './types.ts';
 
 type Options = { readonly host: string | null; readonly env: Readonly<Record<string, string | undefined>> };
 
-/** How long one place may take to answer before the next is tried. */
+/** Timeout for one candidate address before the next is tried. */
 const pingMs = 3000;
-/** Podman asks the package manager for its version, which was seen to take 10 s; its ping takes 2 ms. */
+/** Podman's version call queries the package manager and has been seen to take 10 s, while its ping takes 2 ms. */
 const slowMs = 20_000;
 
 /**
- * Connects to the first engine that answers: --host, DOCKER_HOST, the current Docker context, the usual sockets of
- * Docker and Podman. Throws StackError: `no-engine` names what was tried, `not-permitted` says what opens the socket,
- * `usage` says that an address is none.
+ * Connects to the first engine that responds: --host, DOCKER_HOST, the current Docker context, then the default sockets
+ * of Docker and Podman. @throws StackError `no-engine` listing the addresses tried, `not-permitted` explaining how to
+ * get access to the socket, or `usage` for an invalid address
  */
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
   const path = listedPath(host);
@@ -40,7 +40,7 @@ async function connectAll({ host, env }: Options, one: (named: string | null) =>
   return (await import('./hosts/joined.ts')).joinEngines(addresses, one);
 }
 
-/** Connects to the first of these that answers; throws as `connectEngine` does. */
+/** Connects to the first candidate that responds; throws like `connectEngine`. */
 export async function connectFirst(places: readonly Candidate[], env: Options['env'] = {}): Promise<Engine> {
   const tried: Failure[] = [];
   for (const candidate of places) {
@@ -67,12 +67,12 @@ async function connect(candidate: Candidate, env: Options['env']): Promise<Engin
   const deadlineMs = await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: pingMs }, 1024).then(
     () => slowMs,
     (error: StackError) => {
-      if (error.kind === 'rejected') return pingMs; // a proxy before the socket may let only some paths pass
+      if (error.kind === 'rejected') return pingMs; // a socket proxy may allow only some API paths
       if (ssh === null || error.kind !== 'closed') throw error;
       throw new StackError('no-engine', 'ssh gets there, but no engine runs, or its sshd allows no forwarding');
     },
   );
-  // One for the connection, one for the answer.
+  // The ping took two round trips: one to connect and one for the request.
   const roundTripMs = (performance.now() - askedAt) / 2;
   const [told, info] = await Promise.all([
     getJson(docker, { what: 'version', path: '/version', deadlineMs }),
@@ -93,7 +93,7 @@ async function connect(candidate: Candidate, env: Options['env']): Promise<Engin
     ...(info.Swarm?.NodeID
       ? { node: { id: info.Swarm.NodeID, manages: info.Swarm.ControlAvailable === true, docker } }
       : {}),
-    // Podman 4.3 has it in a field of its own only.
+    // Podman 4.3 reports this only in its own `Rootless` field.
     rootless: info.Rootless ?? info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
     version: async () => version,
     clientEnvironment: () => clientEnvironment(candidate, line),
@@ -125,7 +125,7 @@ function notPermitted({ candidate: { address }, error }: Failure): StackError {
   return new StackError('not-permitted', `${address} is there but closed to you: ${advice}`, { cause: error });
 }
 
-/** A few words for the list of what was tried. */
+/** Returns a short reason for the list of addresses tried. */
 function reasonOf(error: StackError): string {
   const code = (error.cause as { code?: string } | undefined)?.code;
   if (code === 'ECONNREFUSED') return 'nobody listens';

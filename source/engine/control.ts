@@ -7,14 +7,14 @@ import { getJson, isNotFound, send, sendForStream, withDeadline } from './reques
 import type { Control, NetworkSettings } from './types.ts';
 
 const deadlineMs = 10_000;
-/** The engine waits up to 10 s for a killed process to be gone (moby daemon/kill.go). */
+/** The engine waits up to 10 s for a killed process to exit (moby daemon/kill.go). */
 const killDeadlineMs = 15_000;
-/** Seconds until SIGKILL where the container says nothing (moby container.DefaultStopTimeout). */
+/** Seconds until SIGKILL if the container sets no stop timeout (moby container.DefaultStopTimeout). */
 const usualGraceS = 10;
 const helperDeadlineMs = 30_000;
 const outputLimit = 1024 * 1024;
 
-/** What changes a container, over the engine's HTTP interface as Docker and Podman both speak it. */
+/** Implements the operations that change containers, using the HTTP API common to Docker and Podman. */
 export function dockerControl(docker: Docker): Control {
   const pathOf = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
   const inspect = async (id: string) =>
@@ -24,7 +24,7 @@ export function dockerControl(docker: Docker): Control {
       throw asNotRunning(error, what);
     });
 
-  /** Stopping may take the container's whole grace, and then the kill. */
+  /** Stops or restarts a container. The timeout covers the full grace period plus the kill. */
   async function withGrace(what: 'stop' | 'restart', id: string, graceS: number | undefined): Promise<void> {
     const grace = graceS ?? (await inspect(id)).Config?.StopTimeout ?? usualGraceS;
     const query = graceS === undefined ? {} : { t: graceS };
@@ -68,7 +68,7 @@ export function dockerControl(docker: Docker): Control {
           NetworkMode: id === 'host' ? id : `container:${id}`,
           CapDrop: ['ALL'],
           CapAdd: ['NET_ADMIN', 'NET_RAW'],
-          AutoRemove: true, // also when this process dies in the middle
+          AutoRemove: true, // removes the helper even if this process crashes
           RestartPolicy: { Name: 'no' },
           LogConfig: { Type: 'json-file' },
         },
@@ -117,17 +117,17 @@ export function dockerControl(docker: Docker): Control {
 
 type Query = Readonly<Record<string, string | number | boolean>>;
 
-/** On every helper container: the project that it works for. */
+/** Label on every helper container; its value is the project name. */
 export const helperLabel = 'paws-top.helper';
-/** When it was made, epoch ms by the clock of this program's machine. */
+/** Label with the helper's creation time, in epoch ms on this machine's clock. */
 const madeLabel = 'paws-top.made';
-/** A helper that is still not started after that belongs to a process that died. */
+/** A helper that has not started after this long was left by a process that died. */
 const strandedMs = 1_500;
 
-/** Where a container is on its networks, as configured. Being on the host's network, or on none, is not a place. */
+/** Returns a container's configured network attachments, excluding the `host` and `none` networks. */
 function toNetworkSettings(raw: RawInspect): readonly NetworkSettings[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
-  // Podman does not tell whether an address is static, so it gets back whichever it has.
+  // Podman does not report whether an address is static, so the current address is always restored.
   const kept = (address: string | undefined) => (isPodmans(raw) && address) || null;
   return Object.entries(raw.NetworkSettings?.Networks ?? {})
     .filter(([network]) => network !== 'host' && network !== 'none')
@@ -146,14 +146,14 @@ function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkSettings): object {
     ...(ipv6 === null ? {} : { IPv6Address: ipv6 }),
   };
   return {
-    // An empty one would ask the default network, which takes no addresses, for one.
+    // Omit an empty IPAMConfig: it would request a static address, which the default network does not support.
     ...(ipv4 === null && ipv6 === null ? {} : { IPAMConfig: addresses }),
     ...(aliases.length === 0 ? {} : { Aliases: aliases }),
     ...(links.length === 0 ? {} : { Links: links }),
   };
 }
 
-/** Some of these the engines answer with 500 and a sentence. */
+/** Converts container state errors, which engines may return as HTTP 500 with a message, to `not-running`. */
 function asNotRunning(error: unknown, what: string): unknown {
   const cause = error instanceof StackError ? (error.cause as { json?: { message?: string } } | undefined) : undefined;
   const said = cause?.json?.message ?? '';
@@ -161,7 +161,7 @@ function asNotRunning(error: unknown, what: string): unknown {
   return new StackError('not-running', `the container does not run (${what})`, { cause });
 }
 
-/** The whole output, stdout and stderr as they came; what takes longer than the deadline is cut off with an error. */
+/** Collects stdout and stderr in arrival order. On timeout, destroys the stream and rejects. */
 function textOf(what: string, stream: Readable, withinMs: number): Promise<string> {
   return withDeadline(what, withinMs, async (signal) => {
     signal.addEventListener('abort', () => stream.destroy(), { once: true });
@@ -169,7 +169,7 @@ function textOf(what: string, stream: Readable, withinMs: number): Promise<strin
   });
 }
 
-/** Already gone, or going: as good. */
+/** Removes a container. It is not an error if the container is already removed or being removed. */
 async function remove(docker: Docker, path: string): Promise<void> {
   const query = { force: true, v: true };
   const call = { method: 'DELETE', what: 'remove helper', path, query, deadlineMs } as const;
@@ -178,7 +178,7 @@ async function remove(docker: Docker, path: string): Promise<void> {
   });
 }
 
-/** The engine removes a helper when it ends, but one that was never started stays. */
+/** Removes orphaned helpers. The engine auto-removes a helper when it exits, but not one that never started. */
 async function removeStranded(docker: Docker, project: string): Promise<void> {
   const filters = JSON.stringify({ label: [`${helperLabel}=${project}`], status: ['created'] });
   const list = { what: 'list helpers', path: '/containers/json', query: { all: 1, filters }, deadlineMs };

@@ -1,9 +1,9 @@
 import { Duplex } from 'node:stream';
 
 /**
- * A process's stdio over the connection of an exec, as one stream: what is written goes to its stdin as it is, what is
- * read is its stdout, taken out of frames of 8 bytes head (stream, 3 zeros, length) and payload
- * (docs.docker.com/reference/api/engine, ContainerAttach, "Stream format"). `ended` is awaited before the end is told.
+ * Wraps an exec connection as a duplex stream. Writes go to stdin unchanged; reads return stdout, extracted from frames
+ * of an 8-byte header (stream, 3 zeros, length) and a payload (docs.docker.com/reference/api/engine, ContainerAttach,
+ * "Stream format"). `ended` is awaited before the stream ends.
  */
 export function demuxed(
   connection: Duplex,
@@ -42,14 +42,14 @@ export function demuxed(
     else ended().then(end, (error: Error) => duplex.destroy(error));
   });
   connection.on('error', (error) => duplex.destroy(error));
-  // After a proper end the reader may still have something to take.
+  // After a normal end, keep the stream alive: the reader may still have buffered data.
   connection.on('close', () => {
     if (!connection.readableEnded) duplex.destroy(new Error('the connection was closed'));
   });
   return duplex;
 }
 
-/** Everything that a process says, both streams in the order of their frames; at most `limit` bytes. */
+/** Collects a process's stdout and stderr in frame order, up to `limit` bytes. */
 export async function outputOf(frames: AsyncIterable<Uint8Array>, limit: number): Promise<string> {
   const texts: Buffer[] = [];
   let pending: Buffer = Buffer.alloc(0);

@@ -2,8 +2,8 @@ import type { ContainerState, Health } from '../base/topology.ts';
 import type { ContainerDetails } from './types.ts';
 
 /**
- * An inspect answer as far as it is read. Docker and Podman leave out, or set to null, what does not apply, so
- * everything may be missing (docs.docker.com/reference/api/engine, ContainerInspect).
+ * The fields of an inspect response that are used. Docker and Podman omit or null the fields that do not apply, so all
+ * are optional (docs.docker.com/reference/api/engine, ContainerInspect).
  */
 export type RawInspect = Partial<{
   Id: string;
@@ -53,7 +53,7 @@ type RawNetwork = Partial<{
   IPAMConfig: { IPv4Address?: string; IPv6Address?: string } | null;
 }>;
 
-/** Reads an inspect answer. Never throws on missing parts: a container without a name is called by its short id. */
+/** Converts an inspect response. Never throws on missing fields; a container without a name gets its short ID. */
 export function toDetails(raw: RawInspect): ContainerDetails {
   const id = raw.Id ?? '';
   const labels = raw.Config?.Labels ?? {};
@@ -68,7 +68,7 @@ export function toDetails(raw: RawInspect): ContainerDetails {
       project: projectOf(labels),
       image: raw.Config?.Image || (raw.Image ?? ''),
       state,
-      // Nobody checks who does not run.
+      // Health checks run only while the container is running.
       health: state === 'running' && !isUnchecked(raw) ? toHealth(healthOf(raw)) : 'none',
       restarts: raw.RestartCount ?? 0,
       exitCode: state === 'exited' || state === 'dead' || state === 'restarting' ? (raw.State?.ExitCode ?? null) : null,
@@ -94,7 +94,7 @@ export function toDetails(raw: RawInspect): ContainerDetails {
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Compose project, or Swarm stack, that a container belongs to; null for none. */
+/** Returns the Compose project or Swarm stack that a container belongs to, or null. */
 export function projectOf(labels: Labels): string | null {
   const compose = isOfCompose(labels) ? labels['com.docker.compose.project'] : undefined;
   return compose || labels['io.podman.compose.project'] || labels['com.docker.stack.namespace'] || null;
@@ -104,12 +104,12 @@ function serviceOf(labels: Labels): string | null {
   return (isOfCompose(labels) && labels['com.docker.compose.service']) || labels['io.podman.compose.service'] || null;
 }
 
-/** Compose labels the images that it builds with project and service too, so any `docker run` of one inherits those. */
+/** Checks the container number, because `docker run` of a Compose-built image inherits its project and service labels. */
 function isOfCompose(labels: Labels): boolean {
   return labels['com.docker.compose.container-number'] !== undefined;
 }
 
-/** Docker's states pass; Podman's own (libpod/define/containerstate.go) are translated. */
+/** Keeps Docker's states and translates Podman's (libpod/define/containerstate.go). */
 function toState(status: string): ContainerState {
   const known: Record<string, ContainerState> = {
     created: 'created',
@@ -127,25 +127,25 @@ function toState(status: string): ContainerState {
   return known[status.toLowerCase()] ?? 'dead';
 }
 
-/** Podman's answer imitates Docker's, but for where it keeps a container's files (seen with 4.3 and 5.4). */
+/** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */
 export const isPodmans = (raw: RawInspect): boolean => raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
 
 const healthOf = (raw: RawInspect): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
 
-/** A first check that has no result so long after it was due is taken for one that nobody runs. */
+/** If the first health check is overdue by this long, assume that health checks are not being run. */
 const overdueMs = 10_000;
 
-/** Podman leaves health checks to systemd's timers. Without systemd none runs, and containers are `starting` for ever. */
+/** Podman runs health checks through systemd timers. Without systemd none run, and containers stay `starting` forever. */
 function isUnchecked(raw: RawInspect): boolean {
   const { Status, Log } = healthOf(raw);
   if (!isPodmans(raw) || Status !== 'starting') return false;
   const startedAt = toTime(raw.State?.StartedAt) ?? 0;
   const dueAt = startedAt + (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6;
-  // 4.3 keeps the results from before a restart.
+  // Podman 4.3 keeps the results from before a restart.
   return Date.now() > dueAt + overdueMs && (toTime(Log?.at(-1)?.Start) ?? 0) < startedAt;
 }
 
-/** Docker calls unhealthy whom it has stopped checking, as in a pause, until the next check (moby container/health.go, CloseMonitorChannel). */
+/** Docker reports `unhealthy` from a pause until the next check (moby container/health.go, CloseMonitorChannel). */
 function toHealth({ Status: status = '', FailingStreak: failed }: RawHealth): Health {
   if (status === 'unhealthy' && failed === 0) return 'starting';
   return status === 'starting' || status === 'healthy' || status === 'unhealthy' ? status : 'none';
@@ -153,7 +153,7 @@ function toHealth({ Status: status = '', FailingStreak: failed }: RawHealth): He
 
 function toTime(text: string | undefined): number | null {
   const time = Date.parse(text ?? '');
-  return time > 0 ? time : null; // 0001-01-01 says never
+  return time > 0 ? time : null; // 0001-01-01 means never
 }
 
 function toEnv(lines: readonly string[]): Record<string, string> {
@@ -166,8 +166,8 @@ function toEnv(lines: readonly string[]): Record<string, string> {
 }
 
 /**
- * Published ports of a running container; of a stopped one those it asks for; then the ports that are only exposed. A
- * running container that was cut from its network has none, whatever it asked for.
+ * Returns the published ports (the configured ones if the container is stopped), plus ports that are only exposed. A
+ * running container that was disconnected from its network publishes none, whatever is configured.
  */
 function toPorts(raw: RawInspect): ContainerDetails['ports'] {
   const bound = new Map<number, { hostIp: string | null; hostPort: number | null }>();
@@ -175,7 +175,7 @@ function toPorts(raw: RawInspect): ContainerDetails['ports'] {
   for (const [key, bindings] of Object.entries(alive ?? raw.HostConfig?.PortBindings ?? {})) {
     const port = tcpPort(key);
     const usable = (bindings ?? []).filter((binding) => Number(binding.HostPort) > 0);
-    // IPv4 first: where both are bound, it is the one that always works.
+    // Prefer IPv4: if both families are bound, IPv4 always works.
     const chosen = usable.find((binding) => !(binding.HostIp ?? '').includes(':')) ?? usable[0];
     if (port !== null) bound.set(port, { hostIp: chosen?.HostIp || null, hostPort: Number(chosen?.HostPort) || null });
   }
@@ -191,7 +191,7 @@ function tcpPort(key: string): number | null {
   return match === null ? null : Number(match[1]);
 }
 
-/** The address is the live one, else the static one that the container will have when it runs. */
+/** Uses the current address, or else the static address that the container will get when it runs. */
 function toNetworks(raw: RawInspect): ContainerDetails['networks'] {
   const networks = Object.entries(raw.NetworkSettings?.Networks ?? {}).map(([name, network]) => ({
     name,
@@ -209,7 +209,7 @@ function toNetworks(raw: RawInspect): ContainerDetails['networks'] {
   return onHost ? [{ name: 'host', address: null, aliases: [] }] : networks;
 }
 
-/** In the order of their places: the engine's own changes from one answer to the next. */
+/** Sorted by destination, because the engine's order changes between responses. */
 function toMounts(raw: NonNullable<RawInspect['Mounts']>): NonNullable<ContainerDetails['mounts']> {
   return raw
     .map(({ Destination = '', Type = '', Name }) => ({ destination: Destination, type: Type, name: Name ?? null }))

@@ -17,19 +17,19 @@ import { hasCgroup2, unmeasured, usageSampler } from './usage.ts';
 
 const deadlineMs = 5000;
 const inspectDeadlineMs = 2000;
-/** An inspect costs the engine about a millisecond; more at once only makes it queue them. */
+/** An inspect call takes the engine about a millisecond; more concurrent calls would only be queued. */
 const inspectsAtOnce = 16;
 const fileLimit = 1024 * 1024;
-/** Podman may keep all that ever happened. */
+/** Podman may keep its entire event history. */
 const eventsLimit = 16 * fileLimit;
 
 type Connection = Pick<Engine, 'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'>;
 
-/** The engine behind a dockerode client, as the rest of the program sees it. */
+/** Implements `Engine` on top of a dockerode client. */
 export function dockerEngine(docker: Docker, connection: Connection): Engine {
   const { address, local, rootless } = connection;
   let known: ReadonlyMap<string, ContainerDetails> = new Map();
-  /** Whether containers have a terminal, which never changes. */
+  /** Caches whether each container has a TTY, which never changes. */
   const terminals = new Map<string, boolean>();
   const samplers: ReturnType<typeof usageSampler>[] = [];
 
@@ -45,8 +45,8 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
   }
 
   /**
-   * The engine can hang on one container alone, or answer 500 for one that an unclean end has broken ("RWLayer of container
-   * … is unexpectedly nil"); then what was known of it, with its present state, is better than no list.
+   * The engine may hang on a single container, or return 500 for one corrupted by an unclean shutdown ("RWLayer of
+   * container … is unexpectedly nil"). Use its last known details with the current state rather than fail the list.
    */
   async function inspectListed(summary: Summary): Promise<ContainerDetails | null> {
     try {
@@ -184,7 +184,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
     happened,
     exec,
     processes: async ({ id, pid }) => {
-      // Of a rootless engine its users have other numbers here.
+      // With a rootless engine, user IDs on the host differ from those in the container.
       const known = local && !rootless && pid !== null ? await processesBelow(pid) : null;
       if (known !== null) return known;
       const path = `/containers/${encodeURIComponent(id)}/top`;
@@ -212,11 +212,11 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
   };
   return engine;
 }
-/** No answer about one container, but the end of the connection. */
+/** Error kinds that mean the engine connection failed, rather than the request for one container. */
 const lostEngine = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
 const lost = 'the event stream of the engine was lost';
 
-/** As the engine takes it: `1795492703.274`. */
+/** Formats epoch ms as the engine API expects: `1795492703.274`. */
 const moment = (ms: number): string => (ms / 1_000).toFixed(3);
 
 type Summary = {
@@ -227,19 +227,19 @@ type Summary = {
   Labels?: Record<string, string>;
 };
 
-/** The little that the list itself tells of a container. */
+/** Builds partial details from a container's entry in the list response. */
 function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary): ContainerDetails {
   return toDetails({ Id, Name: Names?.[0] ?? '', State: { Status: State }, Config: { Image, Labels: Labels ?? {} } });
 }
 
-/** `2026-11-23T18:31:04.123456789Z`, from GET /info. */
+/** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */
 function toTime(answer: unknown): number {
   const at = Date.parse(String((answer as { SystemTime?: unknown } | null)?.SystemTime));
   if (Number.isNaN(at)) throw new StackError('garbage', 'the engine does not tell the time');
   return at;
 }
 
-/** `Docker 20.10.24`, `Podman 5.2.1`, from GET /version. */
+/** Formats the response of GET /version as `Docker 20.10.24` or `Podman 5.2.1`. */
 export function toVersion(answer: unknown): string {
   const { Version, Components } = (answer ?? {}) as { Version?: unknown; Components?: { Name?: string }[] | null };
   if (typeof Version !== 'string') throw new StackError('garbage', 'what answers there is no container engine');

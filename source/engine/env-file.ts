@@ -3,12 +3,12 @@ import { interpolate, type Variables } from './compose/compose-variables.ts';
 import { decode, maxFileBytes, readBytes } from './text-file.ts';
 
 /**
- * The variables of an `.env` as Compose reads them, which Node's own reader does not: `NAME: value`, `$OTHER` filled in,
- * a `#` in a password. `given`: those of the environment, which win.
- * @throws StackError `usage` with the line that Compose refuses too. Never its value, which may be a secret.
+ * Reads an `.env` file with Compose's rules, which Node's parser lacks: `NAME: value`, `$OTHER` interpolation and `#`
+ * in a password. `given` holds the environment variables, which take precedence.
+ * @throws StackError `usage` with the number of a line that Compose also rejects; never its value (a possible secret)
  */
 export async function readEnvFile(path: string, given: Variables): Promise<Record<string, string>> {
-  const text = new TextDecoder().decode(await readBytes(path)); // Compose passes on what is not UTF-8
+  const text = new TextDecoder().decode(await readBytes(path)); // Compose also accepts invalid UTF-8
   const entries = [...envEntries(text, given)].map((entry) => {
     if ('value' in entry) return [entry.name, entry.value];
     const encoding = text.includes('\0') ? ': save the file as UTF-8' : '';
@@ -53,7 +53,7 @@ function* envEntries(text: string, given: Variables): Generator<EnvEntry> {
       continue;
     }
     const [, name = '', separator] = key;
-    if (separator === undefined) continue; // a name alone is taken from the environment
+    if (separator === undefined) continue; // a bare name takes its value from the environment
     const match = take(/["']/.test(text.charAt(at)) ? /(["'])((?:\\.|(?!\1)[^\\])*)\1/sy : restOfLine);
     if (match === null) {
       take(restOfLine);
@@ -61,7 +61,7 @@ function* envEntries(text: string, given: Variables): Generator<EnvEntry> {
       continue;
     }
     const [, quote = '', typed = ''] = match;
-    // Variables that are defined by each other can double in length on every line.
+    // Variables that refer to each other can double in length on every line.
     for (const [, used = ''] of typed.matchAll(/\$\{?(\w+)/g)) expandedLength += variables[used]?.length ?? 0;
     if (expandedLength > 4 * maxFileBytes) {
       yield { name, line: start, problem: 'the file is too large once its variables are expanded' };

@@ -2,8 +2,8 @@ import { projectOf } from './details.ts';
 import type { EngineEvent } from './types.ts';
 
 /**
- * What is asked for: a filter at the engine, because every health check of every container would otherwise send three
- * `exec_*` events (moby daemon/events/filter.go matches `health_status` by its prefix).
+ * The event actions to subscribe to. The engine filters them, because otherwise every health check would send three
+ * `exec_*` events (moby daemon/events/filter.go matches `health_status` by prefix).
  */
 export const watchedActions = [
   'create',
@@ -28,7 +28,7 @@ export const watchedActions = [
 type RawEvent = Partial<{
   Type: string;
   Action: string;
-  /** Of Podman only. */
+  /** Podman only. */
   HealthStatus: string;
   Actor: Partial<{ ID: string; Attributes: Record<string, string> | null }> | null;
   time: number;
@@ -36,8 +36,8 @@ type RawEvent = Partial<{
 }>;
 
 /**
- * A line of the event stream as an event; null when it is none of those watched. A container that joins or leaves a
- * network comes as `network-connect` and `network-disconnect`, its name as far as `nameOf` knows it.
+ * Parses a line of the event stream; null if it is not a watched event. A container joining or leaving a network
+ * becomes `network-connect` or `network-disconnect`, with the container name supplied by `nameOf`.
  */
 export function toEvent(line: string, nameOf: (id: string) => string): EngineEvent | null {
   let raw: RawEvent | null;
@@ -68,15 +68,15 @@ export function toEvent(line: string, nameOf: (id: string) => string): EngineEve
   };
 }
 
-/** Docker's actor is the network, Podman's the container; 4.3 does not name the network at all. */
+/** In network events, Docker's actor is the network and Podman's is the container. Podman 4.3 omits the network name. */
 const podmanNetwork = (container: string, name: string | undefined): Readonly<Record<string, string>> =>
   name === undefined ? { container } : { container, name };
 
-/** Older Podman calls it `containerExitCode` (podman issues 12628 and 19124). */
+/** Older Podman versions call the exit code `containerExitCode` (podman issues 12628 and 19124). */
 const withExitCode = ({ containerExitCode, ...attributes }: Readonly<Record<string, string>>) =>
   containerExitCode === undefined ? attributes : { exitCode: containerExitCode, ...attributes };
 
-/** Podman says `died`, `remove`, and tells the health apart from the action. */
+/** Normalizes Podman's actions: it sends `died` and `remove`, and reports the health in a separate field. */
 function toAction(action: string, health: string): string | null {
   if (action === 'died') return 'die';
   if (action === 'remove') return 'destroy';
@@ -85,7 +85,7 @@ function toAction(action: string, health: string): string | null {
   return (watchedActions as readonly string[]).includes(word) ? action : null;
 }
 
-/** Lines of a byte stream, whole also when a chunk ends in the middle of one, or of a character. */
+/** Splits a byte stream into lines, even if a chunk ends in the middle of a line or character. */
 export async function* lines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder();
   let rest = '';
@@ -98,8 +98,8 @@ export async function* lines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<
 }
 
 /**
- * Leaves out a health that was just told: Podman repeats it at every check. After anything else it is news: a pause makes a
- * container unhealthy without a word, and Docker tells only of the first good check after it (moby container/health.go).
+ * Returns a filter that drops repeated health events, which Podman sends on every check. After any other event they are
+ * kept: a pause silently makes a container unhealthy, and Docker reports only the next pass (moby container/health.go).
  */
 export function dropRepeatedHealth(): (event: EngineEvent) => boolean {
   const last = new Map<string, string>();

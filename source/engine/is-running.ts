@@ -1,6 +1,6 @@
 import process from 'node:process';
 
-/** Whether there is a process with that pid, whoever's it is. */
+/** Whether a process with this PID exists, regardless of which user owns it. */
 export function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0);

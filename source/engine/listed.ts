@@ -4,7 +4,7 @@ import { parseProjectFile } from './project-file.ts';
 import { readText } from './text-file.ts';
 import type { Engine } from './types.ts';
 
-/** No engine, but members all the same: nothing is known of containers, and nothing can be done to them. @throws StackError `usage` */
+/** Returns a stub engine for members listed by address: it has no containers to control. @throws StackError `usage` */
 export async function openListed(path: string, env: Readonly<Record<string, string | undefined>>): Promise<Engine> {
   const listed = parseProjectFile(await readText(path), path, env);
   if (listed.hosts !== undefined) {

@@ -6,7 +6,7 @@ import type { LogRange, LogStream } from './types.ts';
 
 const deadlineMs = 5000;
 
-/** A container's log with timestamps, both streams; the deadline is for its beginning. */
+/** Opens a container's stdout and stderr log with timestamps. The timeout applies only until the stream starts. */
 export async function openLog(
   docker: Docker,
   { id, tty }: { readonly id: string; readonly tty: boolean },
@@ -17,7 +17,7 @@ export async function openLog(
   const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
   const call = { what: 'read logs', path, query, deadlineMs };
   const stream = (await getStream(docker, call, signal).catch(explain)) as IncomingMessage;
-  // The content type tells frames only since API 1.42, and only where both sides speak it.
+  // Framing is inferred from the TTY: the content type shows it only if both sides use API 1.42 or newer.
   return { stream, framed: !tty, stampsParts: stream.headers['libpod-api-version'] !== undefined };
 }
 

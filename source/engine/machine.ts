@@ -10,24 +10,24 @@ import type { Line } from './ssh/line.ts';
 import { readText } from './surroundings.ts';
 import type { Endpoint } from './types.ts';
 
-/** The machine that an engine is on. */
+/** The machine that an engine runs on. */
 export type EngineMachine = {
-  /** What it calls itself, and what a person types before something breaks there; never empty. */
+  /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
   readonly name: string;
-  /** By which others on its network know it, as far as they can be told from here. */
+  /** The machine's addresses on its network, as far as they can be determined from here. */
   readonly addresses: readonly string[];
-  /** Its TCP port that we come in by, which no fault may close. */
+  /** The TCP port through which paws-top connects to the machine; faults must never block it. */
   readonly door: number | null;
-  /** The way from here to what a program on that machine would dial; null: there is none but through the engine. */
+  /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
   reach(there: Endpoint): Promise<Endpoint | null>;
 };
 
-/** Of GET /info. */
+/** Fields of the GET /info response. */
 export type Info = { readonly Name?: string; readonly OperatingSystem?: string };
 
 type Whose = { readonly local: boolean; readonly machine: EngineMachine };
 
-/** Whose machine it is, by the engine's own word: a socket here, or a port on the loopback, may lead anywhere. */
+/** Determines whether the engine is local by querying it, since a local socket or loopback port may be forwarded. */
 export async function whoseMachine(
   docker: Docker,
   address: string,
@@ -57,7 +57,7 @@ export async function whoseMachine(
 
 export const thisMachine = (): EngineMachine => ({
   name: hostname(),
-  // A laptop changes networks while the screen is open.
+  // Computed on each access, because a laptop can change networks while paws-top is running.
   get addresses() {
     return Object.entries(networkInterfaces()).flatMap(([card, addresses = []]) =>
       isInner(card) ? [] : addresses.filter(({ internal }) => !internal).map(({ address }) => address),
@@ -67,7 +67,7 @@ export const thisMachine = (): EngineMachine => ({
   reach: async (there) => ({ ...there, host: orElse(there.host, '127.0.0.1') }),
 });
 
-/** Of a machine that is dialled at `host`: what it publishes, but not what it keeps to a loopback that is not ours. */
+/** Reaches the published ports of a machine at `host`, except those bound to a remote machine's loopback. */
 export const publishedAt =
   (host: string): EngineMachine['reach'] =>
   async (there) =>
@@ -75,18 +75,19 @@ export const publishedAt =
       ? null
       : { ...there, host: orElse(there.host, host) };
 
-/** Networks of containers: nobody is spoken of by the addresses that a machine has there. */
+/** Whether an interface belongs to a container network. Its addresses do not identify the machine. */
 export const isInner = (card: string): boolean => /^(docker|br-|veth|podman|cni)/.test(card);
 export const isEvery = (address: string): boolean => address === '' || address === '0.0.0.0' || address === '::';
 const isLoopback = (host: string): boolean => host === 'localhost' || host.startsWith('127.') || host === '::1';
 const orElse = (bound: string, host: string): string => (isEvery(bound) ? host : bound);
 
-/** Where engines put their sockets themselves. */
+/** Matches the default socket paths of Docker and Podman. */
 const ownSocket = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|podman\/podman)\.sock$/;
 
 /**
- * Many machines are called `debian`. A container's process that is here has its id among its mounts (/etc/hostname); an engine in
- * our network alone, as beside us in a pod, has its bridges here. Where nothing runs there is nobody to be mistaken for another.
+ * Checks what the engine shares with this machine, since host names such as `debian` are not unique. A local container
+ * process has its ID in its mounts (/etc/hostname). An engine that shares only the network (as in a pod) has its
+ * bridges here. With no running containers there is nothing to confuse, so the engine counts as local.
  */
 async function sharedWithUs(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
   const ask = (path: string) => getJson(docker, { what: 'look at containers', path, deadlineMs: 15_000 });
@@ -104,7 +105,7 @@ async function sharedWithUs(docker: Docker): Promise<'processes' | 'network' | '
   return networks.some(({ NetworkID = '' }) => cards.includes(`br-${NetworkID.slice(0, 12)}:`)) ? 'network' : 'nothing';
 }
 
-/** A virtual machine of this desktop, which brings what it publishes to our loopback; not to that of a container. */
+/** Detects a desktop VM engine. It forwards published ports to the host's loopback, but not to a container's. */
 function isDesktop(address: string, { Name = '', OperatingSystem = '' }: Info): boolean {
   if (existsSync('/.dockerenv')) return false;
   if (/\/podman\/(machine\/|[^/]+-api\.sock$)/.test(address)) return true;

@@ -13,24 +13,24 @@ import { readMachine } from './setup/setup-machine.ts';
 import { stateDir } from './state-dir.ts';
 import type { Engine } from './types.ts';
 
-/** What helpers in a member's network namespace run: iptables in both variants, ip, tc, a shell. */
+/** The image for helper containers in a member's network namespace. Contains both iptables variants, ip, tc and a shell. */
 export const nettoolsImage = 'paws-top/nettools:latest';
 const target = 'nettools';
 
 export type NettoolsOptions = {
   readonly engine: Pick<Engine, 'clientEnvironment' | 'hosts'>;
   readonly env: NodeJS.ProcessEnv;
-  /** Whose state directory is worked in. */
+  /** The project whose state directory is used as the work folder. */
   readonly project: string;
-  /** What it is at, line by line; silent when nothing is to be done. */
+  /** Receives progress lines; not called if the image is already up to date. */
   readonly onStep: (text: string) => void;
   readonly signal?: AbortSignal | undefined;
   readonly tools?: Pick<EngineSetup, 'cli' | 'run'>;
 };
 
 /**
- * Makes the image unless it is there and made from the files as they are: a few seconds where the stack's own images are
- * built, else about half a minute. Throws `rejected` with the builder's last lines, `precondition` without a base image.
+ * Builds the image unless it is up to date. Takes a few seconds if the stack's images are built, else about 30 s.
+ * @throws StackError `rejected` with the builder's last lines, or `precondition` if there is no base image
  */
 export async function ensureNettools(options: NettoolsOptions): Promise<void> {
   const { engine, env, project, onStep, signal } = options;
@@ -39,7 +39,7 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
     return;
   }
   const { cli, run } = options.tools ?? engineTools(engine, options);
-  // Of the shipped files, whoever wrote those of the stack.
+  // Always use the shipped files, even if the stack has its own compose file.
   const { folder, variables } = await openComposeProject({ project, composeFile: null, env });
   const wanted = variables.PAWS_BASE_IMAGE;
   const hash = await contextHash(folder, target, baseKind(wanted));
@@ -57,7 +57,7 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
 
 type Making = { readonly folder: string; readonly base: string; readonly hash: string; readonly options: RunOptions };
 
-/** With the builder that made the stack's own images, whose layers it then shares. */
+/** Builds through Compose, so that the image shares the builder and layers of the stack's images. */
 function byCompose(run: Run, command: readonly string[], { folder, base, hash, options }: Making): Promise<RunResult> {
   const build = { context: folder, target, args: { BASE_IMAGE: base }, labels: { [contextLabel]: hash } };
   const input = JSON.stringify({ services: { [target]: { image: nettoolsImage, build } } });
@@ -66,7 +66,7 @@ function byCompose(run: Run, command: readonly string[], { folder, base, hash, o
 
 async function byBuilder(cli: Run, { folder, base, hash, options }: Making): Promise<RunResult> {
   const named = ['--target', target, '--tag', nettoolsImage, '--label', `${contextLabel}=${hash}`];
-  // Docker's classic builder would make every stage that stands before the wanted one.
+  // Docker's classic builder would also build every stage that precedes the target.
   const input = onlyStages(await readFile(join(folder, 'Dockerfile'), 'utf8'), target);
   return cli(['build', '--file', '-', ...named, '--build-arg', `BASE_IMAGE=${base}`, folder], { ...options, input });
 }

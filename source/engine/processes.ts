@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import type { Engine, Process } from './types.ts';
 
-/** GET /containers/ID/top: a table, whose last column has the command with its arguments. */
+/** Parses the table from GET /containers/ID/top. Its last column is the command with its arguments. */
 export function toProcesses(answer: unknown): readonly Process[] {
   const { Titles, Processes } = (answer ?? {}) as {
     Titles?: readonly string[];
@@ -16,8 +16,8 @@ export function toProcesses(answer: unknown): readonly Process[] {
 }
 
 /**
- * A process of this machine and those below it, as `top` tells them, without a run of `ps` for each container; null where it has
- * ended, or the kernel does not say.
+ * Reads a local process and its descendants from /proc. The result matches the engine's `top` but avoids running `ps`
+ * for each container. Returns null if the process has exited or the kernel does not provide the data.
  */
 export async function processesBelow(pid: number | string): Promise<readonly Process[] | null> {
   const read = (file: string) => readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => null);
@@ -35,12 +35,12 @@ export async function processesBelow(pid: number | string): Promise<readonly Pro
   return [own, ...below.flatMap((each) => each ?? [])];
 }
 
-/** As `top` takes them: numbers, since names are those of the engine's machine. */
+/** The `ps` arguments for `top`. IDs are numeric, because names would be resolved on the engine's machine. */
 export const processColumns = '-eo pid,uid,gid,args';
 
 /**
- * The environment that a process really has, also what an entrypoint has put there; null where it can't be read. As its own
- * user, because not even root may read another's in a container.
+ * Reads the actual environment of a process, including variables set by an entrypoint; null if it cannot be read. Runs
+ * as the process's own user, because in a container even root cannot read another user's environment.
  */
 export async function environmentOf(
   { control }: Engine,
@@ -56,30 +56,30 @@ export async function environmentOf(
   return Object.fromEntries(pairs.filter(([name]) => name !== ''));
 }
 
-/** The TCP sockets of a container: from the kernel's tables where the process is this machine's, else by a command in it. */
+/** Reads a container's TCP socket tables: from /proc if the process is local, else by running a command in it. */
 export async function socketsOf(
   { id, pid }: { readonly id: string; readonly pid: number | null },
   command: Engine['control']['command'] | null,
 ): Promise<string> {
   const tables = ['net/tcp', 'net/tcp6'];
   if (command !== null) return (await command(id, ['cat', ...tables.map((table) => `/proc/${table}`)])).output;
-  const read = (table: string) => readFile(`/proc/${pid}/${table}`, 'utf8').catch(() => ''); // without IPv6, or just ended
-  // For each table the kernel walks the connections of the whole machine, some 10 ms; that one is empty it says at once.
+  const read = (table: string) => readFile(`/proc/${pid}/${table}`, 'utf8').catch(() => ''); // no IPv6, or the process exited
+  // Skip an empty IPv6 table: each table read walks all connections of the machine (about 10 ms); sockstat6 is instant.
   const used = /^TCP6: inuse 0$/m.test(await read('net/sockstat6')) ? ['net/tcp'] : tables;
   return (await Promise.all(used.map(read))).join('\n');
 }
 
-/** Lines of /proc/net/tcp: `0: 00000000:1F48 00000000:0000 0A …`, where 0A is LISTEN; without those on the loopback. */
+/** Returns non-loopback listening ports from /proc/net/tcp lines: `0: 00000000:1F48 00000000:0000 0A …` (0A is LISTEN). */
 export function listeners(text: string): readonly number[] {
   const found = text.matchAll(/^\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) [0-9A-F]+:0000 0A /gm);
   const outer = [...found].filter(([, address = '']) => !/^(.{6}7F|0{24}01000000)$/.test(address));
   return [...new Set(outer.map(([, , port = '']) => Number.parseInt(port, 16)))].sort((a, b) => a - b);
 }
 
-/** States in which somebody holds on to the other side: ESTABLISHED, SYN_SENT, and CLOSE_WAIT, which that has ended (tcp_states.h). */
+/** States in which the local end is still open: ESTABLISHED, SYN_SENT and CLOSE_WAIT (tcp_states.h). */
 const held = new Set(['01', '02', '08']);
 
-/** A TCP connection as one of its ends has it: its own port, the other end, its user, and what files know it by. */
+/** One end of a TCP connection: its local port, peer address, owning user and socket inode. */
 export type Socket = {
   readonly port: number;
   readonly peer: string;
@@ -88,11 +88,11 @@ export type Socket = {
   readonly established: boolean;
 };
 
-/** The connections on the lines of /proc/net/tcp that somebody holds on to. */
+/** Parses the connections in /proc/net/tcp whose local end is still open. */
 export function connectionsIn(text: string): readonly Socket[] {
   const lines = text.matchAll(/^ *\d+: \w+:(\w{4}) (\w+):(\w{4}) (\w\w) \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
   return [...lines].flatMap(([, own = '', address = '', port = '', state = '', uid, inode = '']) => {
-    // Each 32 bits in the machine's order; of IPv6 only the loopback, and what stands for an IPv4 address.
+    // Each 32-bit group is in host byte order. For IPv6, only loopback and IPv4-mapped addresses are supported.
     const four = address.replace(/^0{16}FFFF0000/, '').replace(/^0{24}01000000$/, '0100007F');
     if (!held.has(state) || four.length !== 8) return [];
     const peer = `${Buffer.from(four, 'hex').reverse().join('.')}:${Number.parseInt(port, 16)}`;
@@ -100,5 +100,5 @@ export function connectionsIn(text: string): readonly Socket[] {
   });
 }
 
-/** Whom they talk to, `172.28.2.1:5432`, once for each connection. */
+/** Returns the peer address of each connection, such as `172.28.2.1:5432`. */
 export const peersIn = (text: string): readonly string[] => connectionsIn(text).map(({ peer }) => peer);

@@ -8,25 +8,25 @@ import { projectSchema, systemSchemas } from './files/project-schema.ts';
 import { findProblems, nameOf, validate } from './files/validate.ts';
 
 /**
- * What a person says of a stack where it can't be guessed: members by their addresses, below the name of their system, and which
- * service of a compose file is what.
+ * User configuration for what auto-discovery cannot determine: member addresses per system, and which system each
+ * compose service runs.
  */
 export type ProjectFile = {
   readonly path: string;
-  /** Such a file also applies to containers that have no folder of their own. */
+  /** A file in the current folder also applies to containers that have no project folder. */
   readonly isInCurrentFolder?: boolean;
   readonly stack: string;
-  /** The engines that it runs on, each as `--host` takes it. */
+  /** The engines that the stack runs on, in `--host` syntax. */
   readonly hosts?: readonly string[];
   /** The top-level `sslmode` and `sslrootcert`: the default for every member. */
   readonly ssl?: SslSettings;
   readonly systems: Readonly<Record<string, SaidSystem>>;
   readonly services: Readonly<Record<string, SaidService>>;
-  /** What is to survive a drill. */
+  /** Applications that should survive a drill. */
   readonly apps: readonly App[];
-  /** Puts the file and the line of a service's entry before a problem. */
+  /** Prefixes a problem with the file name and line number of a service's entry. */
   readonly describeService?: (name: string, problem: string) => string;
-  /** What is said of a receiver of alerts; its variables need be set only where it is asked for. @throws StackError `usage` */
+  /** Returns an alert receiver's settings. Its variables must be set only if it is requested. @throws StackError `usage` */
   readonly notify?: (kind: string) => unknown;
 };
 export type SslSettings = {
@@ -34,7 +34,7 @@ export type SslSettings = {
   /** An absolute path, or `system` for the operating system's CAs, as in libpq. */
   readonly sslrootcert?: string;
 };
-/** Variables of the environment are filled in. */
+/** Connection settings, with environment variables already expanded. */
 export type Settings = SslSettings & {
   readonly port?: number;
   readonly tls?: boolean;
@@ -43,13 +43,13 @@ export type Settings = SslSettings & {
   readonly database?: string;
   readonly postgres?: Settings;
 };
-/** `port`: null: the usual one. */
+/** A null `port` means the system's default port. */
 type Place = { readonly host: string; readonly port: number | null; readonly tls: boolean };
 export type SaidSystem = {
   readonly members: readonly (Place & { readonly name: string })[];
   readonly settings: Settings;
 };
-/** `system`: null: what is found. */
+/** A null `system` means that the system is auto-discovered. */
 export type SaidService = { readonly system: string | null; readonly settings: Settings };
 
 type Env = Readonly<Record<string, string | undefined>>;

@@ -1,11 +1,11 @@
 import { replicaNamer } from '../base/replicas.ts';
 import type { ContainerDetails } from './types.ts';
 
-/** Made by `compose run`: a console or a job, not a part of the stack. */
+/** Whether `compose run` created the container. Such a console or job is not part of the stack. */
 export const isOneOff = (labels: Readonly<Record<string, string>>): boolean =>
   labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
 
-/** The same containers, of any projects, with `replica` set on those of scaled services. */
+/** Sets `replica` on the containers of scaled services. The list may span several projects. */
 export function withReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
   const lasting = all.flatMap(({ container, labels }) => (isOneOff(labels) ? [] : [container]));
   const projects = Map.groupBy(lasting, ({ project }) => project);

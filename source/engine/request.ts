@@ -4,7 +4,7 @@ import { countdown } from '../base/countdown.ts';
 import { StackError } from '../base/errors.ts';
 import { patience } from '../base/patience.ts';
 
-/** Names the call in messages: `list containers`. */
+/** An engine API request. `what` names it in messages, such as `list containers`. */
 type Call = {
   readonly what: string;
   readonly path: string;
@@ -13,8 +13,8 @@ type Call = {
 };
 
 /**
- * Runs one call within a deadline. On expiry the signal aborts it, and the returned promise rejects even when the call
- * ignores the signal (docker-modem never calls back when the engine closes in the middle of an answer).
+ * Runs one call with a timeout. On expiry the signal is aborted, and the promise rejects even if the call ignores the
+ * signal (docker-modem never calls back if the engine closes the connection mid-response).
  */
 export async function withDeadline<T>(
   what: string,
@@ -40,7 +40,7 @@ export async function withDeadline<T>(
   }
 }
 
-/** GET, answered as JSON. */
+/** Sends a GET request and parses the JSON response. */
 export function getJson(docker: Docker, call: Call): Promise<unknown> {
   return withDeadline(call.what, call.deadlineMs, async (signal) => {
     const text = (await readAll(await openStream(docker, call, signal), Number.POSITIVE_INFINITY)).toString();
@@ -52,24 +52,24 @@ export function getJson(docker: Docker, call: Call): Promise<unknown> {
   });
 }
 
-/** GET, answered as bytes; at most `limit` of them are read. */
+/** Sends a GET request and returns the body; stops reading once `limit` bytes have arrived. */
 export function getBytes(docker: Docker, call: Call, limit: number): Promise<Buffer> {
   return withDeadline(call.what, call.deadlineMs, async (signal) =>
     readAll(await openStream(docker, call, signal), limit),
   );
 }
 
-/** GET, answered as a stream of unknown length; the deadline is for its beginning. `signal` ends it. */
+/** Sends a GET request for a stream. The timeout applies only until the stream starts; `signal` ends it. */
 export async function getStream(docker: Docker, call: Call, signal: AbortSignal): Promise<Readable> {
   return withDeadline(call.what, call.deadlineMs, (expired) =>
     openStream(docker, call, AbortSignal.any([signal, expired])),
   );
 }
 
-/** A call that changes something, or starts a stream; `body` goes as JSON. */
+/** A request that changes state or starts a stream. `body` is sent as JSON. */
 type Command = Call & { readonly method: 'POST' | 'DELETE'; readonly body?: object };
 
-/** POST or DELETE, answered as JSON; null where the answer is empty. That it was so already (304) is no error. */
+/** Sends a POST or DELETE and returns the JSON response, or null if it is empty. 304 (not modified) is not an error. */
 export async function send(docker: Docker, command: Command): Promise<unknown> {
   return withDeadline(command.what, command.deadlineMs, async (signal) => {
     const answer = await dial(docker, { ...changing(command), abortSignal: signal });
@@ -77,7 +77,7 @@ export async function send(docker: Docker, command: Command): Promise<unknown> {
   });
 }
 
-/** POST, answered as a stream. It must begin before the deadline; the caller ends it. */
+/** Sends a POST that returns a stream. The stream must start within the timeout; the caller closes it. */
 export function sendForStream(docker: Docker, command: Command): Promise<Readable> {
   return withDeadline(command.what, command.deadlineMs, async (signal) => {
     return (await dial(docker, { ...changing(command), isStream: true, abortSignal: signal })) as Readable;
@@ -85,7 +85,7 @@ export function sendForStream(docker: Docker, command: Command): Promise<Readabl
 }
 
 function changing({ method, path, query = {}, body = {} }: Command): object {
-  const options = { _query: { ...query }, _body: body }; // docker-modem leaves an empty body out
+  const options = { _query: { ...query }, _body: body }; // docker-modem omits an empty body
   const asked = Object.keys(query).length === 0 ? path : `${path}?`;
   return { method, path: asked, options, statusCodes: succeeds };
 }
@@ -118,7 +118,7 @@ async function readAll(stream: Readable, limit: number): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-/** Whatever a call threw, as the one shape. The engine's own sentence stays in the cause. */
+/** Converts any error from an engine call to a StackError. The engine's original message is kept in `cause`. */
 export function toStackError(what: string, error: unknown, tookMs: number): StackError {
   if (error instanceof StackError) return error;
   const { code, statusCode } = error as { code?: string; statusCode?: number };
@@ -145,7 +145,7 @@ const unreachable = new Set([
   'ENOTDIR',
 ]);
 
-/** Whether the engine said that what was asked for does not exist. */
+/** Whether the engine responded with 404 (not found). */
 export function isNotFound(error: unknown): boolean {
   const cause = error instanceof StackError ? error.cause : error;
   return (cause as { statusCode?: number } | undefined)?.statusCode === 404;

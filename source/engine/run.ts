@@ -8,14 +8,14 @@ export type RunOptions = {
   readonly cwd?: string;
   readonly input?: string;
   readonly timeoutMs?: number;
-  /** Aborted: the child is told to stop, and the call throws the signal's reason. */
+  /** Aborting terminates the child process, and the call throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Every line of stdout and stderr as it comes. */
+  /** Called for each line of stdout and stderr as it arrives. */
   readonly onLine?: (line: string) => void;
 };
 
 export type RunResult = {
-  /** 127: there is no such program. 124: the deadline passed. */
+  /** 127 means the program was not found; 124 means it timed out. */
   readonly exitCode: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -25,13 +25,13 @@ export type RunResult = {
 export type Run = (argv: readonly string[], options?: RunOptions) => Promise<RunResult>;
 
 /**
- * A program that was told to stop may leave a child of its own behind, which keeps the pipes open (`docker` leaves its
- * Compose plugin): this long after the end that was asked for, ms, they are closed from this side.
+ * Delay between terminating a program and closing its pipes. It may leave a child process that keeps them open
+ * (`docker` leaves its Compose plugin running).
  */
 const graceMs = 600;
 const forceKillMs = 500;
 
-/** The one place that starts programs and waits for them; they see `env` and nothing else of this process. */
+/** Creates the runner for all subprocesses that are awaited. They get `env` instead of this process's environment. */
 export function createRun(env: NodeJS.ProcessEnv): Run {
   return async ([file = '', ...rest], options = {}) => {
     const { signal, onLine, timeoutMs } = options;
@@ -67,22 +67,22 @@ export function createRun(env: NodeJS.ProcessEnv): Run {
   };
 }
 
-/** How a program ended that had the terminal. */
+/** The result of an interactive program. */
 export type Left = {
-  /** 127: there is no such program; 128 + n: ended by signal n. */
+  /** 127 means the program was not found; 128 + n means it was killed by signal n. */
   readonly exitCode: number;
 };
 
 /**
- * Runs a program that takes the terminal of this process and keeps it until it ends, however long that is. Aborted, it is
- * told to stop, and half a second later made to; it also ends with this process.
+ * Runs a program attached to this process's terminal, with no timeout. On abort it gets SIGTERM, then SIGKILL after
+ * half a second. It is also terminated when this process exits.
  */
 export type RunInteractive = (
   argv: readonly string[],
   options: { readonly env: Readonly<Record<string, string>>; readonly signal: AbortSignal },
 ) => Promise<Left>;
 
-/** Like `createRun`: the program sees `env`, what is added for it, and nothing else of this process. */
+/** As with `createRun`, the program gets only `env` and the per-call variables. */
 export function createRunInteractive(env: NodeJS.ProcessEnv): RunInteractive {
   return async ([file = '', ...rest], options) => {
     if (options.signal.aborted) return { exitCode: 128 + constants.signals.SIGTERM };
@@ -106,7 +106,7 @@ function exitCodeOf(result: { exitCode?: number | undefined; timedOut: boolean; 
   return result.exitCode ?? 1;
 }
 
-/** The last lines of what a program said, for an error: its complaints if it made any, else its output. */
+/** Returns a program's last output lines for an error message: stderr if it is not empty, else stdout. */
 export function lastLines(result: Pick<RunResult, 'stdout' | 'stderr'>, count: number): string {
   const text = result.stderr.trim() === '' ? result.stdout : result.stderr;
   return text.trimEnd().split('\n').slice(-count).join('\n');

@@ -2,7 +2,7 @@ import type { Skew } from './types.ts';
 
 const asks = 3;
 
-/** Around the middle of the quickest of three asks. `time`: asks for the other clock, epoch ms. */
+/** Measures clock skew at the midpoint of the fastest of three requests. `time` fetches the remote clock in epoch ms. */
 export async function measureSkew(time: () => Promise<number>): Promise<Skew> {
   let best: Skew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
   for (let ask = 0; ask < asks; ask++) {

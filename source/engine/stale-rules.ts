@@ -3,22 +3,21 @@ import { overlaps } from './compose/preflight-network.ts';
 import { lastLines, type Run } from './run.ts';
 import { readText } from './surroundings.ts';
 
-/** A bridge as Docker names those of networks: an engine's own, and nobody else's. */
+/** Matches a masquerade rule for a bridge with Docker's naming pattern, so other programs' rules are never touched. */
 const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERADE)$/;
 
 /**
- * Rules that rewrite the sender of every packet from these subnets, left behind for bridges that are no more: an engine that
- * was restarted forgets them when it removes the network (tried, Docker 20.10). They match whatever does not leave by
- * that bridge, so members of a new network on the same subnet meet under its gateway's address. As
- * `POSTROUTING -s 172.28.0.0/16 …`; null: they cannot be read, which takes root and iptables. Asks this machine, so only
- * where the engine is here.
+ * Finds stale masquerade rules for these subnets whose bridge no longer exists. A restarted engine leaves them behind
+ * when it removes a network (tested on Docker 20.10), and members of a new network on the same subnet then see each
+ * other under the gateway's address. Returns rules like `POSTROUTING -s 172.28.0.0/16 …`, or null if they cannot be
+ * read (this needs root and iptables). Valid only for a local engine.
  */
 export async function readStaleRules(
   run: Run,
   subnets: readonly string[],
   root = '/',
 ): Promise<readonly string[] | null> {
-  // Only then do packets between members pass by these rules (kernel, ip-sysctl, bridge-nf-call-iptables).
+  // Traffic between members passes these rules only if this is enabled (kernel, ip-sysctl, bridge-nf-call-iptables).
   if (readText(join(root, 'proc/sys/net/bridge/bridge-nf-call-iptables'))?.trim() !== '1') return [];
   if (process.getuid?.() !== 0) return null;
   const saved = await run(['iptables-save', '-t', 'nat'], { timeoutMs: 2_000 });
@@ -26,7 +25,7 @@ export async function readStaleRules(
 }
 
 export function staleAmong(saved: string, subnets: readonly string[], root: string): readonly string[] {
-  // Of this process's own network, which /sys need not show: rules of bridges that are in use must stay.
+  // Read this process's network namespace, which /sys may not show, so that rules of bridges in use are kept.
   const links = readText(join(root, 'proc/self/net/dev'));
   if (links === null) return [];
   return saved.split('\n').flatMap((line) => {
@@ -36,7 +35,7 @@ export function staleAmong(saved: string, subnets: readonly string[], root: stri
   });
 }
 
-/** Takes them out again; what was said of the first that stays, null: all are gone. */
+/** Deletes the rules. Returns the error message of the first one that fails, or null if all were deleted. */
 export async function removeStaleRules(run: Run, rules: readonly string[]): Promise<string | null> {
   for (const rule of rules) {
     const argv = ['iptables', '-w', '5', '-t', 'nat', '-D', ...rule.split(' ')];

@@ -6,7 +6,7 @@ import { basename, dirname, join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { hostsIn, listedPath } from './address.ts';
 
-/** Where paws-top keeps what must outlive it, by project: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
+/** Returns a project's persistent state directory: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
 export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
   const base = env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state');
   return join(base, 'paws-top', project);
@@ -16,7 +16,7 @@ export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
 export const stackDir = (env: NodeJS.ProcessEnv, project: string, address = selectedEngine(env)): string =>
   join(stateDir(env, project), 'engines', engineKey(address));
 
-/** Set at the start to the address of the selected engine, so that its state is found even while it is down. */
+/** Set at startup to the selected engine's address, so that its state can be found even while the engine is down. */
 export const engineVariable = 'PAWS_TOP_ENGINE';
 const selectedEngine = (env: NodeJS.ProcessEnv): string => env[engineVariable] || 'unix:///var/run/docker.sock';
 
@@ -24,7 +24,7 @@ const selectedEngine = (env: NodeJS.ProcessEnv): string => env[engineVariable] |
 export const isSameEngine = (env: NodeJS.ProcessEnv, address: string, other = selectedEngine(env)): boolean =>
   engineKey(address) === engineKey(other);
 
-/** A file name for an engine's address. It is the same for a symbolic link to a socket and for any order of several hosts. */
+/** Converts an engine address to a file name. Symbolic links to a socket and the order of hosts do not affect it. */
 export function engineKey(address: string): string {
   const canonical = hostsIn(address).map(withRealPath).toSorted().join(',');
   const label = canonical
@@ -37,7 +37,7 @@ export function engineKey(address: string): string {
 function withRealPath(address: string): string {
   const path = listedPath(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
   if (path === undefined) return address;
-  // The socket of a stopped engine may be missing while its directory is still a link, as /var/run is.
+  // Resolve the parent folder too: a stopped engine's socket may be missing while its folder (/var/run) is a link.
   const real = (name: string): string =>
     existsSync(name) || name === dirname(name) ? realpathSync(name) : join(real(dirname(name)), basename(name));
   return `file:${real(path)}`;
@@ -61,7 +61,7 @@ export async function keepingIn<T>(folder: string, write: () => Promise<T>): Pro
   }
 }
 
-/** Writes a file that only its owner reads, whole or not at all, and on the disk when this returns. */
+/** Atomically writes a file that only its owner can read, and syncs it to disk before returning. */
 export async function writePrivately(path: string, text: string): Promise<void> {
   const folder = dirname(path);
   const partial = `${path}.${process.pid}.new`;

@@ -1,4 +1,4 @@
-/** The first regular file, or the link, of a tar archive. */
+/** A regular file or symbolic link in a tar archive. */
 export type TarEntry =
   | { readonly kind: 'file'; readonly content: Buffer; readonly size: number }
   | { readonly kind: 'link'; readonly target: string };
@@ -6,8 +6,8 @@ export type TarEntry =
 const block = 512;
 
 /**
- * Reads the first entry that is a file or a symbolic link (POSIX ustar; PAX and GNU headers in front of it are passed
- * over). null when there is none. The content may be cut when the archive is.
+ * Returns the first file or symbolic link (POSIX ustar, skipping PAX and GNU headers), or null if there is none. The
+ * content may be incomplete if the archive is truncated.
  */
 export function firstEntry(archive: Buffer): TarEntry | null {
   for (const { header, type, size, at } of headersOf(archive)) {
@@ -23,10 +23,10 @@ export const namesInFolder = (archive: Buffer): readonly string[] =>
     ['0', '\0', '1', '2'].includes(type) ? (/^[^/]+\/([^/]+)$/.exec(text(header, 0, 100))?.[1] ?? []) : [],
   );
 
-/** `at`: where the entry's content begins. */
+/** Iterates over the entry headers. `at` is the offset of the entry's content. */
 function* headersOf(archive: Buffer): Generator<{ header: Buffer; type: string; size: number; at: number }> {
   let at = 0;
-  // The end is a block of zeros.
+  // A block of zeros marks the end of the archive.
   while (at + block <= archive.length && archive[at] !== 0) {
     const header = archive.subarray(at, at + block);
     const size = Number.parseInt(text(header, 124, 12).trim() || '0', 8);

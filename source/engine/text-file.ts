@@ -29,7 +29,7 @@ export const decode = (bytes: Buffer): string => new TextDecoder(utf16Of(bytes) 
 const encodingByMark: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 const utf16Of = (bytes: Buffer): string | undefined => encodingByMark[bytes.toString('hex', 0, 2)];
 
-/** A pipe such as `--config <(…)` can be read only once, but the file is needed at every connect. */
+/** Caches the content of pipes such as `--config <(…)`, which can be read only once but are needed on every connect. */
 const streamed = new Map<string, Promise<Buffer>>();
 
 /** Reads a file, pipe or device, and stops as soon as it exceeds `maxBytes`. @throws StackError `usage` */

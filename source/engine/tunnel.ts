@@ -4,16 +4,16 @@ import { PassThrough, pipeline } from 'node:stream';
 import { isNotFound } from './request.ts';
 import type { Engine } from './types.ts';
 
-/** A private listener on 127.0.0.1, each of whose connections goes through an exec to a port inside the container. */
+/** A private listener on 127.0.0.1 that forwards each connection through an exec to a port inside the container. */
 type Tunnel = { readonly port: number } & Listener;
 type Listener = { readonly server: Server; readonly sockets: Set<Socket> };
 
-/** How long a way that nobody waits for any more is kept: until the next poll. */
+/** How long to keep an exec stream that no socket is waiting for: until the next poll. */
 const spareMs = 1_200;
 
 const tunnels = new WeakMap<Engine, Map<string, Promise<Tunnel>>>();
 
-/** The local port that leads to `port` inside the container. The same one for every call until the engine is closed. */
+/** Returns a local port that forwards to `port` in the container. The port is reused until the engine is closed. */
 export async function tunnelTo(
   engine: Engine,
   containerId: string,
@@ -34,7 +34,7 @@ export async function tunnelTo(
   return (await tunnel).port;
 }
 
-/** Ends every tunnel of this engine and what runs through it. */
+/** Closes all tunnels of this engine and their connections. */
 export function closeTunnels(engine: Engine): void {
   for (const tunnel of tunnels.get(engine)?.values() ?? []) void tunnel.then(close, () => {});
   tunnels.delete(engine);
@@ -45,12 +45,12 @@ function close({ server, sockets }: Listener): void {
   for (const socket of sockets) socket.destroy();
 }
 
-/** `forget` is called when the container is gone, and the listener with it. */
+/** Starts the listener. If the container no longer exists, it calls `forget` and closes. */
 async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
   const { listenPrivately } = await import('./listeners/private-listener.ts');
   const sockets = new Set<Socket>();
-  // A way goes to whoever waits when it stands. Were it its asker's alone, then on an engine that is slower than the askers'
-  // deadline none would ever get through, and their next tries would keep it slow.
+  // Give each new exec stream to the oldest waiting socket, not to the one that requested it. Otherwise, on an engine
+  // slower than the clients' timeout, no client would ever connect, and their retries would keep the engine slow.
   const waiting = new Map<Socket, Readable>();
   const spare = new Set<Duplex>();
   let dialling = 0;
@@ -79,7 +79,7 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
 
   const { server, port } = await listenPrivately((socket) => {
     sockets.add(socket);
-    // Only a socket that is read tells that its other end has given up.
+    // Read from the socket now; otherwise a client disconnect would go unnoticed.
     waiting.set(socket, socket.pipe(new PassThrough()));
     socket.on('close', () => sockets.delete(socket) && waiting.delete(socket));
     const [ready] = spare;
@@ -101,7 +101,7 @@ function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {
     socket.destroy();
     stream.destroy();
   };
-  // A pipeline of what has just ended would throw.
+  // `pipeline` would throw on a stream that has just been destroyed.
   if (socket.destroyed || stream.destroyed) {
     end();
     return;
@@ -111,9 +111,9 @@ function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {
 }
 
 /**
- * Forwards stdio to a port with what the container has: bash, socat, or a netcat. In bash the process that the
- * engine waits for reads from the server, so that the exec ends when the server closes; its helper ends it when stdin
- * does. The helper must not hold stdout or stderr: the engine would wait 2 s for it.
+ * Returns a command that forwards stdio to a port using bash, socat or netcat, whichever the container has. With bash,
+ * the main process reads from the server, so the exec ends when the server closes; a background helper kills it when
+ * stdin ends. The helper must not hold stdout or stderr open, or the engine waits 2 s for it.
  */
 export function forwardCommand(port: number, address = '127.0.0.1'): string[] {
   const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;

@@ -7,27 +7,27 @@ import type { UsageClaim } from '../base/usage.ts';
 import type { EngineMachine } from './machine.ts';
 import type { ProjectFile } from './project-file.ts';
 
-/** A container as inspected: what discovery reads. Holds secrets, so it never leaves engine/, probes/ and monitor/. */
+/** An inspected container, the input of discovery. Holds secrets, so it never leaves engine/, probes/ and monitor/. */
 export type ContainerDetails = {
   readonly container: Omit<Container, 'role'>;
-  /** It could not be inspected when it was listed: the rest is what was known before, or nothing. */
+  /** Inspecting the container failed during listing; the other fields are from an earlier inspect, or empty. */
   readonly partial?: true;
   /** Entrypoint and command as one argv. */
   readonly argv: readonly string[];
-  /** What runs in it, where somebody had to look. */
+  /** The container's processes; present only if discovery needed to list them. */
   readonly processes?: readonly Process[];
   readonly env: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   readonly hostname: string;
-  /** Process id on the engine's machine; null when it does not run. */
+  /** Process ID on the engine's machine; null if the container is not running. */
   readonly pid: number | null;
-  /** It has a terminal: what it writes comes as one stream without frames. Absent where it has none, or is not known. */
+  /** The container has a TTY, so its output is one unframed stream. Absent if it has none or this is unknown. */
   readonly tty?: true;
-  /** The kernel ended it for want of memory, the last time that it ended. */
+  /** The container's last exit was an out-of-memory kill. */
   readonly oomKilled?: true;
-  /** Why the engine could not start it: a taken port, a missing file. */
+  /** The engine's error from a failed start, such as a port in use or a missing file. */
   readonly startError?: string;
-  /** When it ended the last time, epoch ms, where it has been started again since. */
+  /** When the container last exited, in epoch ms; present only if it has been started again since. */
   readonly endedBefore?: number;
   /** Container ports, published or only exposed; TCP only. */
   readonly ports: readonly {
@@ -38,44 +38,44 @@ export type ContainerDetails = {
   readonly networks: readonly {
     readonly name: string;
     readonly address: string | null;
-    /** Where it has one beside an IPv4 address. */
+    /** The IPv6 address, if the container also has an IPv4 address. */
     readonly ipv6?: string;
-    /** Of its network card, while it runs. */
+    /** The MAC address; present only while the container is running. */
     readonly mac?: string;
     readonly aliases: readonly string[];
   }[];
-  /** What lies on it from outside, by its place in the container; absent where the engine does not say. */
+  /** The container's mounts, sorted by destination; absent if the engine does not report them. */
   readonly mounts?: readonly {
     readonly destination: string;
-    /** `bind`, `volume`, `tmpfs` …, as the engine calls it. */
+    /** The engine's mount type, such as `bind`, `volume` or `tmpfs`. */
     readonly type: string;
-    /** A volume's; one that nobody named has 64 hex digits. */
+    /** The volume name. Anonymous volumes have a name of 64 hex digits. */
     readonly name: string | null;
   }[];
 };
 
-/** A process in a container; `owner`: UID:GID there. Where an argument had spaces cannot be told. */
+/** A process in a container. `owner` is its UID:GID there. Arguments that contain spaces appear split in `argv`. */
 export type Process = { readonly owner: string; readonly argv: readonly string[] };
 
-/** What the engine's event stream tells of containers: `kill`, `die`, `start`, `pause`, `health_status: healthy` … */
+/** A container event from the engine, such as `kill`, `die`, `start`, `pause` or `health_status: healthy`. */
 export type EngineEvent = {
   readonly containerId: string;
   readonly name: string;
   readonly project: string | null;
   readonly action: string;
-  /** Engine's time, epoch ms with fractions (from timeNano). */
+  /** The time on the engine's clock, in fractional epoch ms (from timeNano). */
   readonly at: number;
   readonly attributes: Readonly<Record<string, string>>;
 };
 
-/** Where a member's port is reached from here. For `exec` it is a local listener tunnelled into the container. */
+/** The address for reaching a member's port from this machine. For `exec`, it is a local tunnel into the container. */
 export type Endpoint = {
   readonly via: Via;
   readonly host: string;
   readonly port: number;
-  /** For `ssh`: where it leads on the far machine. */
+  /** For `ssh`: the target endpoint on the remote machine. */
   readonly there?: Endpoint;
-  /** Absent: TLS is used where the member has it, and is not verified. */
+  /** If absent, TLS is used when the member supports it, without verification. */
   readonly ssl?: SslPolicy;
 };
 
@@ -86,102 +86,102 @@ export type SslPolicy = {
   readonly ca?: readonly string[];
   /** With `verify-full`, the certificate must be for one of these. */
   readonly hostNames: readonly string[];
-  /** The mode requires TLS, but nothing says that the member has it. */
+  /** The mode requires TLS, but nothing indicates that the member supports it. */
   readonly isTlsAssumed?: true;
 };
 
 export type Credentials = { readonly username: string | null; readonly password: string | null };
 
-/** One that a member's own configuration has, to be shown where clients are asked for theirs; `files`: where it lies there. */
+/** A certificate from a member's own configuration, used as a client certificate. `files` are its paths on the member. */
 export type Certificate = {
   readonly cert: string;
   readonly key: string;
   readonly files: { readonly cert: string; readonly key: string };
 };
 
-/** Whether there is TLS, or with which certificate of our own. */
+/** Whether to use TLS, or the client certificate to use with it. */
 export type Tls = boolean | Certificate;
 
-/** How to reach and talk to one member. Holds secrets. Comparable by JSON, so that a change is noticed. */
+/** Connection settings for one member. Holds secrets. Can be compared as JSON to detect changes. */
 export type Access = {
   readonly member: Member;
-  /** etcd client API, Patroni REST, Redis or Sentinel port; null: no way in is known. */
+  /** The etcd client API, Patroni REST, Redis or Sentinel port; null if no route to it is known. */
   readonly endpoint: Endpoint | null;
   readonly credentials: Credentials;
-  /** Postgres behind a Patroni member. */
+  /** The PostgreSQL server of a Patroni member. */
   readonly postgres: {
     readonly endpoint: Endpoint | null;
     readonly credentials: Credentials;
     readonly database: string;
-    /** A pooler stands before it, which takes no options at the start, and may give each statement to another connection. */
+    /** The server is behind a pooler, which rejects startup options and may run each statement on another connection. */
     readonly pooled?: true;
-    /** What it may ask for; whether it takes TLS at all it says itself. */
+    /** The client certificate, in case the server requests one. TLS support itself is negotiated with the server. */
     readonly certificate?: Certificate;
   } | null;
-  /** Whether the endpoint wants TLS. */
+  /** Whether the endpoint requires TLS. */
   readonly tls: Tls;
-  /** The page there, of what is asked by HTTP and can be told to have it elsewhere. */
+  /** The URL path, for systems that are queried over HTTP at a configurable path. */
   readonly path?: string;
-  /** What its configuration says and its answers do not; only its own system knows what that is. */
+  /** System-specific settings that are in the member's configuration but not in its responses. */
   readonly told?: object;
 };
 
 export type Discovered = {
   readonly topology: Topology;
   readonly access: readonly Access[];
-  /** It is the stack that comes with paws-top. */
+  /** True for the stack that ships with paws-top. */
   readonly shipped?: true;
-  /** A member may still show in what has just been started: when to look again, ms. */
+  /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
   readonly againMs?: number;
 };
 
 export type UsageSampler = {
-  /** No more often than that, where a sample is dear. */
+  /** The minimum interval between samples, if sampling is expensive. */
   readonly everyMs?: number;
-  /** Samples only these containers; rates come from the sample before. Never throws: a failed container is an Error. */
+  /** Samples these containers; rates are relative to the previous sample. Never throws: failures are Error values. */
   sample(
     containers: readonly { readonly id: string; readonly pid: number | null }[],
   ): Promise<ReadonlyMap<string, UsageClaim | Error>>;
 };
 
-/** A container's place on one network, as it must be put back. */
+/** A container's attachment to one network, with the settings needed to restore it. */
 export type NetworkSettings = {
   readonly network: string;
-  /** Static addresses; null where the engine gave them. */
+  /** Static addresses; null if assigned by the engine. */
   readonly ipv4: string | null;
   readonly ipv6: string | null;
-  /** Without the container's own short id, which the engine adds itself. */
+  /** Excludes the container's short ID, which the engine adds automatically. */
   readonly aliases: readonly string[];
   readonly links: readonly string[];
 };
 
 /**
- * What changes a container. Each call resolves when the engine has done it, and throws StackError: `not-running` where the
- * container is not in the state that it takes (409), `rejected` where it does not exist.
+ * Operations that change a container. Each resolves when the engine has finished.
+ * @throws StackError `not-running` if the container is in the wrong state (409), `rejected` if it does not exist
  */
 export type Control = {
-  /** `signal`: SIGKILL when left out. Switches the restart policy off until the next start (moby daemon/kill.go). */
+  /** Sends `signal` (default SIGKILL). Disables the restart policy until the next start (moby daemon/kill.go). */
   kill(id: string, signal?: string): Promise<void>;
-  /** `graceS`: seconds until SIGKILL; left out: as the container was configured. */
+  /** `graceS` is the number of seconds until SIGKILL; it defaults to the container's stop timeout. */
   stop(id: string, graceS?: number): Promise<void>;
-  /** No error when it runs already. */
+  /** Succeeds if the container is already running. */
   start(id: string): Promise<void>;
   restart(id: string, graceS?: number): Promise<void>;
   pause(id: string): Promise<void>;
   unpause(id: string): Promise<void>;
-  /** Where it is on its networks, as configured: also while it does not run. */
+  /** Returns the container's configured network attachments, even while it is stopped. */
   networksOf(id: string): Promise<readonly NetworkSettings[]>;
   disconnect(id: string, network: string): Promise<void>;
   connect(id: string, settings: NetworkSettings): Promise<void>;
   /**
-   * Runs a command in a throw-away container inside another's network namespace, with NET_ADMIN and NET_RAW and nothing
-   * else; resolves with its exit code and output. The helper is removed whatever happens. The id `host` is the machine's own.
+   * Runs a command in a temporary helper container in the network namespace of container `id` (`host` means the
+   * machine's), with only the NET_ADMIN and NET_RAW capabilities. The helper is always removed afterwards.
    */
   runBeside(
     id: string,
     helper: { readonly image: string; readonly argv: readonly string[]; readonly project: string },
   ): Promise<{ readonly exitCode: number; readonly output: string }>;
-  /** Sends a command into a container and waits for its end; `user`: as this one, `0` or `UID:GID`, whatever the image says. */
+  /** Runs a command in a container and waits for it to exit. `user` (`0` or `UID:GID`) overrides the image's user. */
   command(
     id: string,
     argv: readonly string[],
@@ -189,108 +189,108 @@ export type Control = {
   ): Promise<{ readonly exitCode: number; readonly output: string }>;
 };
 
-/** Which lines of a log are asked for. Moments are `SECONDS.NANOSECONDS` since the epoch, and both belong to it. */
+/** Selects log lines. `since` and `until` are inclusive, in `SECONDS.NANOSECONDS` since the epoch. */
 export type LogRange = {
-  /** The stream goes on until the container ends. */
+  /** Keep streaming until the container exits. */
   readonly follow?: boolean;
   readonly since?: string;
   readonly until?: string;
-  /** So many lines from the end; all when left out. Taken before `since` is. */
+  /** The number of lines from the end (default: all). Applied before `since`. */
   readonly tail?: number;
 };
 
 export type LogStream = {
-  /** Each line, or part of one, behind its stamp, RFC 3339 with nanoseconds and a space. */
+  /** Each line or partial line is prefixed with an RFC 3339 timestamp with nanoseconds, and a space. */
   readonly stream: Readable;
-  /** In frames that tell stdout from stderr; false where the container has a terminal. */
+  /** True if the stream has frames that separate stdout from stderr; false if the container has a TTY. */
   readonly framed: boolean;
-  /** Parts of a long line have each a stamp of their own (Podman), not that of the first. */
+  /** True if each part of a long line has its own timestamp (Podman) instead of repeating the first. */
   readonly stampsParts: boolean;
 };
 
 export type ExecOptions = {
-  /** Beside the container's own; secrets belong here, since a command line is for everybody to read. */
+  /** Added to the container's environment. Pass secrets here, because any user can read a command line. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Is handed what it writes to stderr; dropped without. */
+  /** Receives the process's stderr, which is discarded if this is not set. */
   readonly onStderr?: (text: Buffer) => void;
-  /** Is told the exit code before the stream ends. */
+  /** Called with the exit code before the stream ends. */
   readonly onExit?: (exitCode: number) => void;
 };
 
-/** How far another clock is ahead of ours, and how far off that may be: half of what asking took, ms. */
+/** How far a remote clock is ahead of the local one, and the margin of error (half the round trip), both in ms. */
 export type Skew = { readonly ms: number; readonly halfTripMs: number };
 
-/** One of several hosts: since when it answers or does not, epoch ms, and why not. */
+/** A host's status: why it is unreachable (null if it is up), and since when it has been in this state, in epoch ms. */
 export type HostView = { readonly name: string; readonly since: number; readonly problem: Problem | null };
 
-/** The engines behind one that joins several. */
+/** The individual engines behind a multi-host engine. */
 export type Hosts = {
   views(): readonly HostView[];
-  /** The one that has a container that was listed, whether it answers now or not. */
+  /** Returns the engine that owns a listed container, even if that engine is currently unreachable. */
   of(containerId: string): Engine | null;
-  /** @throws StackError where one does not answer */
+  /** @throws StackError if any engine does not respond */
   all(): Promise<readonly Engine[]>;
   at(address: string): Promise<Engine | null>;
 };
 
-/** What is different about containers that are tasks of a swarm. */
+/** Special handling for containers that are Swarm tasks. */
 export type Swarm = {
   has(containerId: string): boolean;
-  /** Why a fault of this kind can't be done to it, or not be undone; null: it can. */
+  /** Returns why this kind of fault cannot be injected into the container or undone; null if it can. */
   refusal(containerId: string, deed: string): string | null;
-  /** For a port that no connected engine publishes. Addresses on an overlay network can be dialled from inside it only. */
+  /** Finds an endpoint for a port that no connected engine publishes. Overlay addresses are reachable only from inside. */
   endpoint(details: ContainerDetails, port: number): Promise<Endpoint | null>;
 };
 
-/** The container engine. Every call has a deadline and throws StackError; none retries. */
+/** The container engine. Every call has a timeout and throws StackError; none retries. */
 export type Engine = {
-  /** `unix:///var/run/docker.sock`, `tcp://…`: what it is connected to. */
+  /** The engine's address, such as `unix:///var/run/docker.sock` or `tcp://…`. */
   readonly address: string;
-  /** Whether containers' processes and cgroups are this machine's. */
+  /** Whether the containers' processes and cgroups are on this machine. */
   readonly local: boolean;
   readonly machine: EngineMachine;
   readonly hosts?: Hosts;
-  /** Of a single engine in swarm mode. */
+  /** Present only for a single engine in swarm mode. */
   readonly node?: { readonly id: string; readonly manages: boolean; readonly docker: Docker };
   readonly swarm?: Swarm;
-  /** Variables that point the docker and podman commands at it. */
+  /** Returns environment variables that point the docker and podman CLIs at this engine. */
   clientEnvironment(): Promise<Readonly<Record<string, string>>>;
-  /** Members that were told instead of found: there are no containers. */
+  /** The members file, if members are configured by address instead of discovered. There are then no containers. */
   readonly listed?: ProjectFile;
-  /** Containers' addresses lie in a network namespace of their own and can't be dialled from here. */
+  /** With a rootless engine, container addresses are in a separate network namespace and unreachable from here. */
   readonly rootless?: boolean;
-  /** `Docker 20.10.24`. */
+  /** Returns the product and version, such as `Docker 20.10.24`. */
   version(): Promise<string>;
-  /** Of the engine's clock, by which it stamps events and containers; 0 where it is the same one. */
+  /** Measures the skew of the engine's clock, which timestamps events and containers; 0 for a local engine. */
   skew(): Promise<Skew>;
-  /** Cheap proof of life, for an engine that hangs without closing its socket. */
+  /** A cheap liveness check that detects an engine that hangs without closing its socket. */
   ping(): Promise<void>;
   /** All containers, running or not. */
   list(): Promise<readonly ContainerDetails[]>;
-  /** Whether a Compose project has a volume here. Only on a single engine. */
+  /** Whether a Compose project has any volume on this engine. Not available on multi-host engines. */
   hasVolumes?(project: string): Promise<boolean>;
-  /** null when it no longer exists. */
+  /** Returns null if the container no longer exists. */
   inspect(id: string): Promise<ContainerDetails | null>;
   /**
-   * Container events from now on; `opened` is called once the stream stands, and again where some may have been
-   * missed. Ends by throwing when the stream is lost.
+   * Streams container events from now on. `opened` is called once the stream is open, and again whenever events may
+   * have been missed. Throws when the stream is lost.
    */
   events(signal: AbortSignal, opened: () => void): AsyncIterable<EngineEvent>;
-  /** Those of the past that the engine still knows (Docker keeps 256, of health checks too), between moments in epoch ms. */
+  /** Returns the past events between two epoch ms times that the engine retains (Docker: 256, including health checks). */
   happened(since: number, until: number): Promise<readonly EngineEvent[]>;
-  /** A process in the container with its stdio as one stream. */
+  /** Starts a process in the container and returns its stdio as one stream. */
   exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;
-  /** What runs in it now. */
+  /** Lists the processes currently running in the container. */
   processes(container: { readonly id: string; readonly pid: number | null }): Promise<readonly Process[]>;
-  /** TCP ports on which somebody in the container listens for others; none where that can't be read. */
+  /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
   listening(container: { readonly id: string; readonly pid: number | null }): Promise<readonly number[]>;
-  /** Whom it talks to by TCP, `172.28.2.1:5432`, once for each connection; nobody where that can't be read. */
+  /** Returns the peer address of each TCP connection, such as `172.28.2.1:5432`; empty if they cannot be read. */
   peers(container: { readonly id: string; readonly pid: number | null }): Promise<readonly string[]>;
-  /** A file's text from the container, at most 1 MiB. */
+  /** Reads a text file of at most 1 MiB from the container. */
   readFile(id: string, path: string): Promise<string>;
-  /** The names in a folder of the container, running or not. Throws StackError `rejected` where it is missing or too large. */
+  /** Lists a folder of a running or stopped container. @throws StackError `rejected` if it is missing or too large */
   listFolder?(id: string, path: string): Promise<readonly string[]>;
-  /** What a container wrote, running or not. `signal` ends the stream. Throws StackError, `rejected` where it can't be read. */
+  /** Streams a running or stopped container's log until `signal` aborts. @throws StackError `rejected` if unreadable */
   logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream>;
   usage(): UsageSampler;
   readonly control: Control;

@@ -9,16 +9,16 @@ import type { UsageSampler } from './types.ts';
 type Target = { readonly id: string; readonly pid: number | null };
 type Sample = RawUsage & { readonly atMs: number };
 
-/** What is kept of one container between samples. */
+/** The state kept for one container between samples. */
 type Watched = { readonly pid: number; readonly files: CgroupFiles | null; last: Sample | null };
 
 const deadlineMs = 3000;
-/** A request for each container each second would cost half of what all the rest of the screen does. */
+/** The sampling interval for remote engines. Sampling every second would cost half as much as the rest of the screen. */
 export const elsewhereEveryMs = 5000;
 
 /**
- * Samples from the kernel's files where the containers are this machine's, else from the engine's one-shot stats. Closed, it
- * lets go of these files and opens none any more.
+ * Samples usage from kernel files for local containers, otherwise from the engine's one-shot stats. After `close`, it
+ * releases these files and opens no new ones.
  */
 export function usageSampler(
   docker: Docker,
@@ -81,7 +81,7 @@ export function usageSampler(
 
 export const hasCgroup2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controllers');
 
-/** Under cgroup v1 rootless containers have no groups of their own: Podman 5.4 then tells, for each, what the whole session uses. */
+/** Used for rootless containers on cgroup v1, which have no own cgroups: Podman 5.4 reports the whole session for each. */
 export const unmeasured: UsageSampler = {
   sample: async (targets) =>
     new Map(
@@ -97,7 +97,10 @@ function readFiles(files: CgroupFiles): RawUsage {
   }
 }
 
-/** Rates between two samples, to the hundredth of a percent and to the byte; null without an earlier one, or when a counter went backwards (a new process). */
+/**
+ * Computes rates between two samples, rounded to 0.01 % and whole bytes. A rate is null if there is no earlier sample
+ * or its counter decreased (a new process).
+ */
 export function toClaim(last: Sample | null, now: Sample): UsageClaim {
   const seconds = last === null ? 0 : (now.atMs - last.atMs) / 1000;
   const rate = (before: number | null | undefined, after: number | null) =>
@@ -111,7 +114,7 @@ export function toClaim(last: Sample | null, now: Sample): UsageClaim {
   };
 }
 
-/** More digits than were measured would only make recordings larger. */
+/** Rounds to an integer; digits beyond the measured precision would only make recordings larger. */
 const whole = (value: number | null): number | null => (value === null ? null : Math.round(value));
 
 type Stats = Partial<{
@@ -121,14 +124,14 @@ type Stats = Partial<{
   networks: Record<string, { rx_bytes?: number; tx_bytes?: number }> | null;
 }>;
 
-/** `one-shot` spares the engine the second sample that it would otherwise wait a second for (API 1.41). */
+/** With `one-shot` (API 1.41), the engine does not wait a second to take a second sample. */
 async function askEngine(docker: Docker, id: string): Promise<Sample> {
   const query = { stream: 0, 'one-shot': 1 };
   const answer = await getJson(docker, { what: 'container stats', path: `/containers/${id}/stats`, query, deadlineMs });
   return fromStats(answer as Stats, performance.now());
 }
 
-/** One stats answer as a sample. The engine's own time is used for rates: the answer may have waited. */
+/** Converts a stats response to a sample. Uses the engine's timestamp, because the response may have been delayed. */
 export function fromStats(stats: Stats, fallbackMs: number): Sample {
   const usage = stats.memory_stats?.usage;
   const cpuNs = stats.cpu_stats?.cpu_usage?.total_usage;

@@ -9,18 +9,18 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { keepPulse, type Notice, type Pulse } from './pulse.ts';
 
-/** Of another machine, whose processes cannot be looked at: nobody's any more after a day. */
+/** Processes on other machines cannot be checked, so their heartbeat entries count as abandoned after a day. */
 const foreignMs = 86_400_000;
 
 export type Heartbeat = {
-  /** Who there is to write to; nobody: it rests. */
+  /** Sets the members to write to. With an empty list, the heartbeat pauses. */
   follow(access: readonly Access[]): void;
-  /** What is known now, by system; epoch ms. */
+  /** Returns the current state per system, with times in epoch ms. */
   read(): NonNullable<Snapshot['heartbeat']>;
   close(): Promise<void>;
 };
 
-/** Writes once a second to each system, in place, and tells when that stops and goes on. */
+/** Overwrites one value in each system once per second, and emits events when writes stop and resume. */
 export async function openHeartbeat(tell: (told: Told) => void): Promise<Heartbeat> {
   const owner = await thisProcess();
   const own = `${hostname()}/${owner.pid}/${owner.startedAt}`;
@@ -52,13 +52,13 @@ export async function openHeartbeat(tell: (told: Told) => void): Promise<Heartbe
   };
 }
 
-/** A Patroni member is written to by its Postgres. */
+/** Whether the member belongs to the system and has an endpoint. For Patroni, the PostgreSQL endpoint is used. */
 const isReached = (system: string, way: Access): boolean =>
   way.member.system === system && (way.postgres ?? way).endpoint !== null;
 
 const epochOf = (at: number): number => Math.round(Date.now() - performance.now() + at);
 
-/** Whether what stands there is of a process that has ended. */
+/** Whether a stored heartbeat entry belongs to a process that has exited. */
 async function isLeft(name: string, value: number): Promise<boolean> {
   const [host, pid, startedAt = ''] = name.split('/');
   if (host !== hostname()) return Date.now() - value > foreignMs;

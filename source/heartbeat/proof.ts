@@ -5,14 +5,14 @@ import type { Answer } from '../systems/kit/drills/ledger-store.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-/** Long enough for a busy machine to answer. */
+/** Long enough for a busy machine to respond. */
 const timeoutMs = 5_000;
 
 type Write = { readonly since: number; readonly answer: Promise<Answer> };
-/** Writes that have no answer yet, by member. Each holds a server process, so it is waited for again instead of repeated. */
+/** Unanswered writes by member. Each occupies a server process, so it is awaited again rather than repeated. */
 const pending = new Map<string, Write>();
 
-/** Sends one test write that leaves nothing behind. null: it could not be sent, which says nothing about other clients' writes. */
+/** Sends a test write that leaves no data behind. null means it could not be sent, not that other clients' writes fail. */
 export async function prove(way: Access): Promise<Beat | null> {
   const open = await (systems[way.member.system] as System).writes?.prove?.();
   if (open === undefined || (way.postgres ?? way).endpoint === null) return null;

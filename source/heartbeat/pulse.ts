@@ -4,25 +4,25 @@ import { withinDeadline } from '../systems/kit/deadline.ts';
 import { messageOf } from '../systems/kit/failures.ts';
 import type { BeatLine, OpenBeatLine } from '../systems/kit/heartbeat.ts';
 
-/** A write each second, and tries as often as members are asked then while none is acknowledged. */
+/** The normal write interval. During an outage, writes are retried every `searchMs`, the rate at which members are polled. */
 const everyMs = 1_000;
 const searchMs = 150;
-/** Nobody waits so exactly for the end of what lasts so long. */
+/** After an outage has lasted this long, its end needs no precise timing and the normal interval applies again. */
 const searchForMs = 120_000;
-/** What new clients meet is only seen by a new connection. */
+/** Reconnect after this many writes, because only a new connection reveals what new clients experience. */
 const beatsPerLine = 10;
 const connectMs = 2_000;
-/** A write that is not answered yet may be under way on a busy machine; one that is refused is not. */
+/** How long writes must fail before an outage is reported. Longer for unanswered writes, which may just be slow. */
 const patienceMs = { refused: 1_500, silent: 5_000 };
-/** After so long without an answer others are asked beside it. */
+/** After this long without a response, the other members are tried as well. */
 const silentMs = 3_000;
-/** Where nothing has been acknowledged yet, and each try may be a line in somebody's log. */
+/** The maximum retry interval before the first acknowledged write, since each attempt may add a line to a server log. */
 const mostPatientMs = 30_000;
-/** What is over sooner is no outage that somebody would look for. */
+/** Shorter outages are not reported. */
 const shortestMs = 1_000;
 const removeMs = 500;
 
-/** What a pulse notices; times are monotonic, ms. */
+/** An event detected by a heartbeat writer. Times are monotonic ms. */
 export type Notice =
   | { readonly kind: 'stopped'; readonly at: number; readonly member: string; readonly why: string }
   | {
@@ -30,16 +30,16 @@ export type Notice =
       readonly at: number;
       readonly member: string;
       readonly outageMs: number;
-      /** The acknowledged writes of so long before the outage are gone; 0: none is. */
+      /** Data loss: the writes acknowledged in this period before the outage are gone. 0 if none was lost. */
       readonly lostMs: number;
     }
   | { readonly kind: 'forbidden'; readonly at: number; readonly member: string; readonly why: string };
 
 export type Pulse = {
   follow(access: readonly Access[]): void;
-  /** null: nothing has been acknowledged yet. */
+  /** Returns null until the first write is acknowledged. */
   state(): { readonly member: string; readonly stoppedAt: number | null; readonly why: string | null } | null;
-  /** Ends it, and removes what was written as far as that can be done at once. */
+  /** Stops writing and removes the written value, if that can be done quickly. */
   close(): Promise<void>;
 };
 
@@ -47,17 +47,17 @@ type Post = {
   readonly way: Access;
   readonly key: string;
   line: BeatLine | null;
-  /** It said that it takes writes, over this line. */
+  /** True if the member confirmed on this connection that it accepts writes. */
   writes: boolean;
   beats: number;
-  /** Since when it is being asked; null: it is not. */
+  /** When the pending request started; null if there is none. */
   askedAt: number | null;
   asking: Promise<void>;
 };
 
 /**
- * Writes to whoever takes writes, as a client would that stays with its connection until that fails. A write that hangs is
- * never given up: it would leave a server process behind each time.
+ * Keeps writing to whichever member accepts writes, like a client that uses its connection until it fails. A hanging
+ * write is never abandoned, because each one would leave a server process behind.
  */
 export function keepPulse(
   open: OpenBeatLine,
@@ -124,7 +124,7 @@ export function keepPulse(
     const line = post.line ?? connect(post);
     try {
       if (!post.writes) post.writes = await withinDeadline(line.check(), connectMs, nameOf(post));
-      if (post.line !== line) return; // ended meanwhile
+      if (post.line !== line) return; // the connection closed in the meantime
       if (post.writes) await write(post, line, askedAt);
       else if (post === current) lose(post, askedAt, `${nameOf(post)} takes no writes`);
     } catch (error) {
@@ -149,7 +149,7 @@ export function keepPulse(
   }
 
   async function write(post: Post, line: BeatLine, askedAt: number): Promise<void> {
-    // Ascends within this process whatever is done to the clock, and says how old it is.
+    // The value increases within this process even if the clock is changed, and doubles as a timestamp.
     const value = Math.round(performance.timeOrigin + askedAt);
     const answer = await line.write(value);
     if (over || post.line !== line) return;
@@ -172,7 +172,7 @@ export function keepPulse(
   }
 
   function acked(post: Post, value: number, before: number | null): void {
-    // Two were asked, and one is enough.
+    // Two members were tried and both accepted the write; keep the current one.
     if (current !== null && current !== post && trouble === null) {
       drop(post);
       return;
@@ -187,10 +187,10 @@ export function keepPulse(
     post.beats += 1;
     for (const other of posts.values()) if (other !== post && other.askedAt === null) drop(other);
     if (known === null) {
-      post.line?.sweep(isLeft).catch(() => undefined); // the next start tries again
+      post.line?.sweep(isLeft).catch(() => undefined); // retried on the next start
       return;
     }
-    // On the same member, without an outage, somebody has removed it on purpose.
+    // A value missing on the same member without an outage was deleted on purpose; that is not data loss.
     const mayLose = known.member !== member || ended !== null;
     const lostMs = mayLose && (before ?? 0) < known.value ? known.value - Math.max(before ?? 0, first) : 0;
     const outageMs = ended === null ? 0 : now - ended.since;
@@ -226,7 +226,7 @@ export function keepPulse(
         if (timer === null) turn();
         return;
       }
-      // There is nobody left to write to.
+      // No members are left to write to.
       if (timer !== null) clearTimeout(timer);
       [timer, trouble, last, misses] = [null, null, null, 0];
     },
@@ -239,7 +239,7 @@ export function keepPulse(
       if (timer !== null) clearTimeout(timer);
       const own = current;
       const removed = own?.asking.then(() => own.line?.remove());
-      if (removed !== undefined) await withinDeadline(removed, removeMs, name).catch(() => undefined); // the next start does it
+      if (removed !== undefined) await withinDeadline(removed, removeMs, name).catch(() => undefined); // the next start cleans up
       end();
     },
   };

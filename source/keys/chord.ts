@@ -1,4 +1,4 @@
-/** The part of Ink's key object that tells one chord from another. */
+/** The fields of Ink's key object that identify a chord (a key with its modifiers). */
 export type KeyFlags = {
   readonly [flag in
     | 'upArrow'
@@ -44,8 +44,8 @@ const controlCharacters: Record<string, string> = {
 };
 
 /**
- * Chords of what Ink hands to `useInput`: `j`, `G`, `ctrl+r`, `shift+tab`, `pagedown`. Usually one; several when keys were
- * typed faster than they were read, since Ink gives such a burst as one string. Unknown keys (F1, Alt+x) give none.
+ * Converts Ink's `useInput` arguments to chords such as `j`, `G`, `ctrl+r`, `shift+tab` or `pagedown`. Returns several
+ * if keys were typed faster than they were read (Ink passes them as one string), and none for unknown keys (F1, Alt+x).
  */
 export function chordsOf(input: string, key: KeyFlags): readonly string[] {
   const name = named.find(([flag]) => key[flag])?.[1];
@@ -56,13 +56,13 @@ export function chordsOf(input: string, key: KeyFlags): readonly string[] {
   return [...input].map((character) => controlCharacters[character] ?? withControl(character));
 }
 
-/** Control characters inside a burst are still bare: ^R is U+0012. */
+/** Ink does not decode control characters inside a burst of keys: ^R arrives as U+0012. */
 function withControl(character: string): string {
   const code = character.charCodeAt(0);
   return code >= 1 && code <= 26 ? `ctrl+${String.fromCharCode(code + 96)}` : character;
 }
 
-/** The character a chord types where text is entered, or null for a key that is none. */
+/** Returns the character that a chord types in a text field, or null if it is not printable. */
 export function typedBy(chord: string): string | null {
   if (chord === 'space') return ' ';
   return [...chord].length === 1 && !/\p{Control}/u.test(chord) ? chord : null;
@@ -86,7 +86,7 @@ const shown: Record<string, readonly [unicode: string, ascii: string]> = {
   delete: ['Del', 'Del'],
 };
 
-/** A chord as it is shown to people: `^R`, `↑`, `⇧Tab`. */
+/** Formats a chord for display: `^R`, `↑`, `⇧Tab`. */
 export function showChord(chord: string, ascii = false): string {
   const pair = shown[chord];
   if (pair !== undefined) return pair[ascii ? 1 : 0];

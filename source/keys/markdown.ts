@@ -3,7 +3,7 @@ import { mouseHelp } from './mouse.ts';
 import { bindingsIn } from './resolve.ts';
 import { type Binding, type Scope, scopes } from './types.ts';
 
-/** What a scope is called in help and README. */
+/** The heading of each scope in the help and the README. */
 const scopeTitles: Record<Scope, string> = {
   global: 'Everywhere',
   list: 'In a list',
@@ -15,11 +15,11 @@ const scopeTitles: Record<Scope, string> = {
   text: 'While typing',
 };
 
-/** Whether a key is there only where there are logs to open. */
+/** Whether a binding applies only when logs are available. */
 export const ofLogs = ({ scope, intent }: Binding): boolean =>
   scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';
 
-/** The scopes that have keys, each with its bindings; `offered`: only these. */
+/** Groups the bindings that pass `offered` by scope, omitting empty scopes. */
 export function keyGroups(
   offered: (binding: Binding) => boolean = () => true,
 ): readonly { readonly scope: Scope; readonly title: string; readonly bindings: readonly Binding[] }[] {
@@ -28,12 +28,12 @@ export function keyGroups(
     .filter((group) => group.bindings.length > 0);
 }
 
-/** All chords of a binding as people read them: `↓ j`. */
+/** Formats all chords of a binding for display: `↓ j`. */
 export function showChords(binding: Binding, ascii = false): string {
   return binding.chords.map((chord) => showChord(chord, ascii)).join(' ');
 }
 
-/** All that is there in every stack in words, the mouse last. */
+/** Returns the help entries for the keys available in every stack, followed by those for the mouse. */
 const groupsInWords = (): readonly {
   readonly title: string;
   readonly deeds: readonly { readonly keys: string; readonly help: string }[];
@@ -45,7 +45,7 @@ const groupsInWords = (): readonly {
   mouseHelp,
 ];
 
-/** The key table as Markdown, for its page. */
+/** Formats the key table as Markdown for the documentation. */
 export function keysMarkdown(): string {
   const rows = groupsInWords().flatMap(({ title, deeds }) =>
     deeds.map(({ keys, help }) => {

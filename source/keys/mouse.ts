@@ -1,16 +1,16 @@
-/** What somebody did with the mouse at a cell, both counted from 0: turned the wheel so often (up: negative); 0: a click. */
+/** A mouse event at a cell (0-based row and column). `turns` is the number of wheel steps (negative is up); 0 is a click. */
 export type MouseDeed = { readonly row: number; readonly column: number; readonly turns: number };
 
-/** The same out of a report as SGR has it; null: it is no such one, or one that means nothing here, such as a button let go. */
+/** Parses an SGR mouse report; null for other reports and for ignored events such as a button release. */
 export function mouseDeed(report: string, times = 1): MouseDeed | null {
   const [, button, column, row] = /\[<(\d+);(\d+);(\d+)M$/.exec(report) ?? [];
   const turn = turns[button ?? ''];
   return turn === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, turns: turn * times };
 }
-/** By button. With Shift, Alt and Ctrl they have other numbers, and are the terminal's own business. */
+/** Wheel steps by button code. With Shift, Alt or Ctrl the codes differ, and those are left to the terminal. */
 const turns: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
 
-/** What the mouse does, for people; `keys` as for keys, which it stands beside. */
+/** Help entries for the mouse, in the same shape as the key entries that they are shown with. */
 export const mouseHelp = {
   title: 'With the mouse',
   deeds: [

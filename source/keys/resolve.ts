@@ -5,8 +5,8 @@ import type { Binding, Intent, Scope } from './types.ts';
 export type Resolved = { readonly binding: Binding } | { readonly text: string };
 
 /**
- * What a chord means with these scopes live, innermost first. Where the innermost is `text`, every printable character
- * is text, whatever it is bound to outside; `enabled` leaves out what can't be done now.
+ * Resolves a chord against the active scopes, innermost first. If the innermost is `text`, every printable character is
+ * text input, regardless of outer bindings. `enabled` filters out bindings that are currently unavailable.
  */
 export function resolve(
   chord: string,
@@ -27,7 +27,7 @@ export function bindingsIn(scope: Scope): readonly Binding[] {
   return bindings.filter((binding) => binding.scope === scope);
 }
 
-/** Whether what is asked for changes the stack, or may. */
+/** Whether an intent may change the stack. */
 export const changesStack = ({ ui }: Intent): boolean => changing.has(ui);
 const changing: ReadonlySet<Intent['ui']> = new Set(
   bindings.filter(({ changes }) => changes === true).map(({ intent }) => intent.ui),

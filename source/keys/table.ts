@@ -1,7 +1,7 @@
 import { isFurther, type Numbered, systemPanes, timelineNumber } from './panes.ts';
 import type { Binding } from './types.ts';
 
-/** THE key table: footer, `?`, palette, README and tests are derived from it. A chord is unique within its scope. */
+/** The single source of key bindings for the footer, `?`, palette, README and tests. A chord is unique within its scope. */
 // biome-ignore format: a table reads as a table, two lines a key
 export const bindings: readonly Binding[] = [
   { id: 'list.down', chords: ['down', 'j'], scope: 'list', intent: { ui: 'move', by: 1 },

@@ -5,11 +5,11 @@ import type { LogIntent } from '../ui/logs/log-types.ts';
 import type { PastIntent } from '../ui/past/state-past.ts';
 import type { SessionIntent } from '../ui/sessions/feature.ts';
 
-/** Where a key is live. The stack of live scopes, innermost first, decides which binding a chord means. */
+/** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */
 export const scopes = ['global', 'list', 'log', 'sessions', 'dialog', 'drill', 'past', 'text'] as const;
 export type Scope = (typeof scopes)[number];
 
-/** What a key asks for, as data. What features have keys for is said by them. */
+/** The action that a key requests, as data. Each feature defines its own intents. */
 export type Intent =
   | { readonly ui: 'move'; readonly by: number }
   | { readonly ui: 'page'; readonly by: number }
@@ -43,9 +43,9 @@ export type Intent =
   | PastIntent;
 
 export type Binding = {
-  /** Dotted, unique: what tests, logs and the palette call it. */
+  /** A unique dotted ID, used by tests, logs and the palette. */
   readonly id: string;
-  /** The first is the one shown in the footer. */
+  /** The first chord is shown in the footer. */
   readonly chords: readonly string[];
   readonly scope: Scope;
   readonly intent: Intent;
@@ -53,10 +53,10 @@ export type Binding = {
   readonly label: string;
   /** One line, for `?` and the README. */
   readonly help: string;
-  /** Changes the stack: with --read-only there is no such key. */
+  /** The binding changes the stack and is unavailable with --read-only. */
   readonly changes?: true;
-  /** Leads to a system that not every stack has: where it is missing there is no such key. */
+  /** The binding opens an optional system's pane and is unavailable if the stack lacks that system. */
   readonly further?: true;
-  /** Footer: higher stays longer when the terminal is narrow. `keys` and `label` stand for a pair of bindings. */
+  /** The footer hint. Higher priorities stay visible in narrow terminals. `keys` and `label` can cover a pair of bindings. */
   readonly hint?: { readonly priority: number; readonly keys?: readonly string[]; readonly label?: string };
 };

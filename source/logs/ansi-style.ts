@@ -1,8 +1,8 @@
-/** How a stretch of text looks, as far as we keep it. Colours are SGR parameters: `31`, `48;5;208`; '' is the terminal's own. */
+/** The supported text attributes. Colours are SGR parameters (`31`, `48;5;208`); '' is the terminal's default. */
 type Style = {
   readonly foreground: string;
   readonly background: string;
-  /** Of 1 bold, 2 faint, 3 italic, 4 underline, 7 inverse, those that are on. */
+  /** The active attributes among 1 bold, 2 faint, 3 italic, 4 underline and 7 inverse. */
   readonly on: readonly number[];
 };
 
@@ -16,13 +16,13 @@ const offs = new Map([
   [27, [7]],
 ]);
 const selects = /^(?:\x1b\[|\x9b)([\d;:]*)m$/;
-/** Nobody sets more at once. */
+/** No realistic SGR sequence is longer than this. */
 const longest = 128;
 const known = new Map<string, string>();
 
 /**
- * What sets the style that holds after a sequence, where `sgr` set the one before: SGR parameters after a reset, in an order
- * of our own, '' for none. The same when the sequence isn't SGR, or a longer one than makes sense.
+ * Applies an escape sequence to the style `sgr` and returns the new style as normalized SGR parameters (relative to a
+ * reset; '' for none). Returns `sgr` unchanged if the sequence is not SGR or is too long.
  */
 export function sgrAfter(sgr: string, sequence: string): string {
   if (sequence.length > longest) return sgr;
@@ -47,7 +47,7 @@ function styled(style: Style, parameters: string): Style {
   return next;
 }
 
-/** Takes one attribute off `parts`, and what belongs to it. */
+/** Removes one attribute and its arguments from the front of `parts`, and applies it. */
 function step(style: Style, parts: string[]): Style {
   const [first = '', ...sub] = (parts.shift() ?? '').split(':');
   const code = Number(first);
@@ -76,7 +76,7 @@ const without = (style: Style, codes: readonly number[]): Style => ({
   on: style.on.filter((code) => !codes.includes(code)),
 });
 
-/** `5;208` or `2;255;128;0` off the front of `parts`; null when it is none. With colons a colour space may stand before the three. */
+/** Consumes a colour (`5;208` or `2;255;128;0`) from `parts`; null if invalid. The colon form may include a colour space. */
 function extended(parts: string[], colons: boolean): string | null {
   const how = parts.shift();
   const count = how === '5' ? 1 : how === '2' ? 3 : 0;

@@ -1,6 +1,6 @@
 import { sgrAfter } from './ansi-style.ts';
 
-/** A stretch of a line in one style: `sgr` are the parameters that set it after a reset (`1;31`), '' for none. */
+/** A run of text in one style. `sgr` holds the parameters that set the style after a reset (`1;31`); '' for none. */
 export type Piece = { readonly text: string; readonly sgr: string };
 
 const [esc, bell, cancel, substitute] = [0x1b, 0x07, 0x18, 0x1a];
@@ -8,10 +8,10 @@ const special = /[\x1b\x90\x98\x9b-\x9f]/;
 const nextSpecial = new RegExp(special, 'g');
 
 /**
- * A line without its escape sequences, whole or broken off: CSI, OSC (titles, links), DCS, SOS, PM, APC, also as 8-bit
- * controls, and two-character escapes. With `keep`, colours, bold, faint, italic, underline and inverse are told per piece,
- * nothing that blinks or hides. No piece is empty. Takes time in proportion to the text; stops after `most` code units of text.
- * Other control characters stay: see harmless.ts.
+ * Splits a line into non-empty spans, removing complete and truncated escape sequences: CSI, OSC (titles, links), DCS,
+ * SOS, PM, APC, their 8-bit forms, and two-character escapes. With `keep`, spans retain colours, bold, faint, italic,
+ * underline and inverse, but never blink or conceal. Runs in linear time and stops after `most` code units of text.
+ * Other control characters are kept; see harmless.ts.
  */
 export function piecesOf(text: string, keep: boolean, most = Number.POSITIVE_INFINITY): readonly Piece[] {
   if (!special.test(text)) return text === '' || most <= 0 ? [] : [{ text: text.slice(0, most), sgr: '' }];
@@ -37,7 +37,7 @@ export function piecesOf(text: string, keep: boolean, most = Number.POSITIVE_INF
   return pieces;
 }
 
-/** A line's text alone, without escape sequences. */
+/** Removes all escape sequences from a line. */
 export function stripped(text: string): string {
   if (!special.test(text)) return text;
   return piecesOf(text, false)
@@ -45,7 +45,7 @@ export function stripped(text: string): string {
     .join('');
 }
 
-/** Past the sequence at `from`. One that is broken off ends before what can't belong to it. */
+/** Returns the index after the sequence at `from`. A truncated sequence ends before the first invalid character. */
 function sequenceEnd(text: string, from: number): number {
   let code = text.charCodeAt(from);
   let at = from + 1;
@@ -64,7 +64,7 @@ function sequenceEnd(text: string, from: number): number {
     while (within(text, at, 0x20, 0x2f)) at += 1;
     return within(text, at, 0x40, 0x7e) ? at + 1 : at;
   }
-  // OSC, DCS, SOS, PM, APC carry a text, up to BEL (OSC only) or ST. A terminal swallows it whole, so do we.
+  // OSC, DCS, SOS, PM and APC carry a string terminated by ST or (OSC only) BEL. Skip all of it, as a terminal does.
   return code === 0x9d || code === 0x90 || code === 0x98 || code === 0x9e || code === 0x9f
     ? stringEnd(text, at, code === 0x9d)
     : at;

@@ -3,42 +3,42 @@ import { partLength, plainReader } from './frames-plain.ts';
 import { stampReader } from './stamp.ts';
 import type { Moment } from './types.ts';
 
-/** Bytes of a line that are kept. */
+/** Maximum number of bytes kept per line; the rest is truncated. */
 export const lineLimit = 64 * 1024;
 
-/** A line as a container wrote it. The text is only valid during the call. */
+/** Receives one complete container log line. `text` is valid only during the call. */
 export type Written = (kind: 'out' | 'err', at: Moment, text: Uint8Array, cut: number) => void;
 
 export type Assembler = {
   push(chunk: Uint8Array): void;
-  /** The stream has ended. `whole`: so has what it tells of, so a line without an end is one. */
+  /** Ends the stream. If `whole` is true the log itself is complete, so an unterminated last line is emitted too. */
   end(whole: boolean): void;
 };
 
 type Options = {
-  /** Whether the stream comes in frames: not that of a container with a terminal. */
+  /** Whether the stream is multiplexed into frames. False for a container with a TTY. */
   readonly framed: boolean;
-  /** Podman hands on what it has read, each part with a stamp of its own, and ends a line even when its process died. */
+  /** True for Podman, which timestamps each part of a line separately and terminates a line even if its process died. */
   readonly stampsParts: boolean;
   readonly written: Written;
-  /** For text before the first stamp, epoch ms. */
+  /** Current time in epoch ms, used for text that precedes the first timestamp. */
   readonly now: () => number;
 };
 
-/** The beginning of a line whose end has not come. */
+/** The start of a line whose newline has not arrived yet. */
 type Open = {
   bytes: Uint8Array;
   length: number;
   cut: number;
   at: Moment | null;
-  /** How many `\r` are at its end so far, kept or cut. */
+  /** Number of trailing `\r` bytes so far, whether kept or truncated. */
   returns: number;
 };
 
 /**
- * Puts lines together out of the bytes of a log stream that was asked for with timestamps. Docker sends a line of more than
- * 16 KiB in parts that all have the stamp of the first (moby daemon/logger/copier.go); a shorter part without an end is what a
- * process wrote last.
+ * Assembles lines from the bytes of a log stream that was requested with timestamps. Docker splits a line longer than
+ * 16 KiB into parts that all carry the first part's timestamp (moby daemon/logger/copier.go). A shorter part without a
+ * newline is the last output of a process.
  */
 export function assembler({ framed, stampsParts, written, now }: Options): Assembler {
   const stamp = stampReader();
@@ -73,7 +73,7 @@ export function assembler({ framed, stampsParts, written, now }: Options): Assem
     begun.at ??= last;
     append(begun, bytes, start, to);
     begun.cut += skipped;
-    // Docker hands on what has no end when it has so much of it, and when the process has died.
+    // Docker sends unterminated text only when it fills a whole part or when the process has died.
     const isLast = !stampsParts && text >= 0 && to - text < partLength;
     if (skipped > 0 || isLast) close(kind);
   }
@@ -94,7 +94,7 @@ export function assembler({ framed, stampsParts, written, now }: Options): Assem
       if (plain !== null) return plain.push(chunk);
       const at = frames.push(chunk);
       if (at < 0) return;
-      // Not what the engine said it were: read as it is, rather than not at all.
+      // The stream is unexpectedly not framed: fall back to plain text rather than lose it.
       plain = plainReader(message);
       plain.push(frames.rest);
       plain.push(chunk.subarray(at));
@@ -112,7 +112,7 @@ function opened(): Open {
   return { bytes: new Uint8Array(0), length: 0, cut: 0, at: null, returns: 0 };
 }
 
-/** Adds to a line that is not at its end yet, as far as it may grow. */
+/** Appends bytes to a partial line, truncating at `lineLimit`. */
 function append(line: Open, bytes: Uint8Array, begin: number, to: number): void {
   const from = to - begin > lineLimit - line.length ? withoutOverwritten(line, bytes, begin, to) : begin;
   const taken = Math.min(to - from, lineLimit - line.length);
@@ -129,8 +129,8 @@ function append(line: Open, bytes: Uint8Array, begin: number, to: number): void 
 }
 
 /**
- * What a line writes over itself after a `\r`, as progress does, makes room for its last state, the one that a terminal shows.
- * Where the new text begins.
+ * Makes room by discarding text that is overwritten after a `\r`, as in a progress bar, and keeps the final state that
+ * a terminal would show. Returns the offset where the new text begins.
  */
 function withoutOverwritten(line: Open, bytes: Uint8Array, from: number, to: number): number {
   const text = bytes.subarray(from, withoutReturns(bytes, from, to));
@@ -148,7 +148,7 @@ function withoutOverwritten(line: Open, bytes: Uint8Array, from: number, to: num
   return from + last + 1;
 }
 
-/** A terminal ends its lines with `\r\n`, or `\r\r\n` when the program does so too. */
+/** Returns the end offset without trailing CRs. A TTY ends lines with CR LF, or CR CR LF if the program writes CR LF. */
 function withoutReturns(bytes: Uint8Array, from: number, to: number): number {
   let end = to;
   while (end > from && bytes[end - 1] === 13) end--;

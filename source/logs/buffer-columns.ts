@@ -1,25 +1,25 @@
 import type { SharedLines } from './types.ts';
 
-/** What is kept of each line beside its text, by slot. */
+/** Per-line metadata of the log buffer: one typed array per field, indexed by slot. */
 export type Columns = Omit<SharedLines, 'chunks'> & {
   readonly ms: Float64Array;
   readonly ns: Int32Array;
   readonly entryMs: Float64Array;
   readonly entryNs: Int32Array;
   readonly source: Int32Array;
-  /** Index in `lineKinds`. */
+  /** Index into `lineKinds`. */
   readonly kind: Uint8Array;
-  /** 1: it belongs to the entry of the line before it. */
+  /** 1 if the line continues the multi-line entry of the previous line. */
   readonly continues: Uint8Array;
   readonly cut: Float64Array;
-  /** 0: not asked for yet; 1: none; 2 and more: index in `levels`, plus 2. */
+  /** Cached log level. 0: not computed yet; 1: no level; 2 or more: index into `levels`, plus 2. */
   readonly level: Uint8Array;
 };
 
-/** Whether the line in one slot stands before that in another. No two are equal, for no two have the same seq. */
+/** Whether the line in slot `a` sorts before the line in slot `b`. There are no ties, because `seq` is unique. */
 export type Before = (a: number, b: number) => boolean;
 
-/** Pages of it that were never written to cost no memory. */
+/** Allocates the columns. Pages that are never written use no physical memory. */
 export function createColumns(slots: number): Columns {
   const shared = () => new Int32Array(new SharedArrayBuffer(slots * Int32Array.BYTES_PER_ELEMENT));
   return {
@@ -39,7 +39,7 @@ export function createColumns(slots: number): Columns {
   };
 }
 
-/** The order of lines: by their entry's moment, then source, then arrival. */
+/** Orders lines by their entry's timestamp, then by source, then by arrival. */
 export function createBefore({ entryMs, entryNs, source, seq }: Columns): Before {
   return (a, b) => {
     const byMs = at(entryMs, a) - at(entryMs, b);
@@ -51,7 +51,7 @@ export function createBefore({ entryMs, entryNs, source, seq }: Columns): Before
   };
 }
 
-/** An element that is known to be there. */
+/** Reads an element whose index is known to be in range. */
 export function at(column: Float64Array | Int32Array | Uint8Array, index: number): number {
   return column[index] as number;
 }

@@ -6,29 +6,29 @@ const unknown = 0;
 const none = 1;
 const named = 2;
 
-/** Levels of kept lines, each found when it is first asked for. */
+/** Log levels of the buffered lines, each computed on first use. */
 export type BufferLevels = {
   of(slot: number): Level | null;
-  /** The oldest line falls out. */
+  /** Call for each evicted line, oldest first. */
   dropped(slot: number): void;
-  /** No more fall out for now, and this is the oldest of those left. */
+  /** Call when eviction is finished, with the oldest remaining line. */
   oldest(slot: number): void;
 };
 
-/** `own`: what a slot's line says by itself, readable until something is added. A line that continues has its entry's level. */
+/** `own` parses a slot's level from its text (valid until the next add). A continuation line inherits its entry's level. */
 export function createBufferLevels(
   { level, continues, entryMs, entryNs, source }: Columns,
   order: Order,
   before: Before,
   own: (slot: number) => Level | null,
 ): BufferLevels {
-  /** The last line that fell out, and the first one of its entry that did just now. */
+  /** `last` is the last evicted line; `head` is the first line of its entry that was evicted in this round. */
   let last = -1;
   let head = -1;
 
   const sameEntry = (a: number, b: number) =>
     at(entryMs, a) === at(entryMs, b) && at(entryNs, a) === at(entryNs, b) && at(source, a) === at(source, b);
-  /** Of a line with none of its entry before it; one that continues has lost its head, and nothing is known. */
+  /** Level code of an entry's first buffered line. A continuation line here has lost its first line, so it has no level. */
   const first = (slot: number) => {
     const known = at(level, slot);
     if (known !== unknown) return known;
@@ -37,7 +37,7 @@ export function createBufferLevels(
     level[slot] = code;
     return code;
   };
-  /** All lines of an entry up to this one get its level, so that a long stack trace is walked through once. */
+  /** Caches the entry's level on all its lines up to this one, so that a long stack trace is traversed only once. */
   const entry = (slot: number) => {
     let code = at(level, slot);
     if (code !== unknown || at(continues, slot) === 0) return first(slot);

@@ -8,14 +8,14 @@ import { type Bounds, type Level, type Line, type LineId, type LogBuffer, lineKi
 
 export const defaultBounds: Bounds = { lines: 100_000, bytes: 64_000_000 };
 
-/** More than that is put into its place without being asked, so that a flood of history stays within the bounds. */
+/** Pending lines are merged automatically at this size, so that a flood of old log lines stays within the bounds. */
 const batch = { lines: 8192, bytes: 8_000_000 };
 
 const nothing = new Int32Array(0);
 
 /**
- * Keeps the newest lines. One costs its text and about 70 bytes, none of them on JavaScript's heap: a flood leaves nothing to
- * be collected. `levelOf` finds what a line by itself says of its level.
+ * Creates a buffer of the newest log lines. Each line costs its text plus about 70 bytes, all outside the JavaScript
+ * heap, so a flood creates no garbage. `levelOf` parses the log level from a single line.
  */
 export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | null = levelOfText): LogBuffer {
   const capacity = bounds.lines + batch.lines;
@@ -27,16 +27,16 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
   const sortRuns = createSortRuns(batch.lines, before);
   const levels = createBufferLevels(columns, order, before, (slot) => levelOf(chunks.text(slot)));
 
-  /** Slots that were used before; from `untouched` on none was, so that their memory costs nothing yet. */
+  /** Free list of slots. Slots from `untouched` on have never been used, so they cost no memory yet. */
   const unused = new Int32Array(capacity);
   let free = 0;
   let untouched = 0;
-  /** Slots in the order of their arrival, not yet in their place. */
+  /** Slots that are not merged into the sort order yet, in arrival order. */
   const pending = new Int32Array(batch.lines);
   let waiting = 0;
   let waitingBytes = 0;
   let arrived = 0;
-  /** The last line that `settle` told of; `placed` those since then that were put into their place unasked. */
+  /** The seq of the last line reported by `settle`. `placed` counts the lines that were merged automatically since then. */
   let told = 0;
   let placed = 0;
   let added = 0;
@@ -82,7 +82,7 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     }
   };
 
-  /** Drops the oldest of all that is kept and that waits; returns how many of the latter. What would fall out at once moves nothing. */
+  /** Evicts the oldest lines, merged or pending, before the merge to save moves. Returns how many pending lines it evicted. */
   const evict = (): number => {
     let old = 0;
     let fresh = 0;
@@ -104,7 +104,7 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     keptBytes = bytes;
     return fresh;
   };
-  /** Puts what waits into its place; returns the slots of what was kept of it, valid until the next `add`. */
+  /** Merges the pending lines into the sort order. Returns the slots of those not evicted, valid until the next `add`. */
   const place = (): Int32Array => {
     sortRuns(pending, waiting);
     const kept = pending.subarray(evict(), waiting);

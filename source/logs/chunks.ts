@@ -1,28 +1,28 @@
 import { at, type Columns } from './buffer-columns.ts';
 
-/** No line's text may be longer. Many times the longest that streams bring, or much of each would stay empty behind long lines. */
+/** Also the maximum text length. Many times the longest streamed line, so that long lines waste little of a chunk. */
 export const chunkBytes = 1024 * 1024;
 
-/** Chunks beyond those needed before texts are moved together, and texts added before that is done again. */
+/** Number of surplus chunks allowed before compaction, and of chunks of new text required before the next one. */
 const slack = 2;
 
-/** Texts of lines, in chunks that are used again once all of their lines have fallen out. */
+/** Stores line texts in shared memory chunks. A chunk is reused once all its lines have been evicted. */
 export type Chunks = {
-  /** Grows, never shrinks. */
+  /** All allocated chunks. The list never shrinks. */
   readonly all: readonly SharedArrayBuffer[];
-  /** Copies a slot's text, `chunkBytes` at most. Its seq is set after that. */
+  /** Copies in a slot's text, at most `chunkBytes`. The caller sets the slot's seq afterwards. */
   put(slot: number, text: Uint8Array): void;
-  /** Its text can still be read until the next `put`. */
+  /** Frees a slot. Its text remains readable until the next `put`. */
   free(slot: number): void;
   bytes(slot: number): Buffer;
   text(slot: number): string;
-  /** Frees all of them. */
+  /** Frees all slots. */
   clear(): void;
 };
 
 /**
- * Lines fall out by their time but are kept by their arrival, so that chunks can be left with a few lines each. Where they take
- * more than 1.2 times what their texts need, the emptier ones are moved together.
+ * Lines are evicted by timestamp but stored in arrival order, so chunks can become fragmented. When the chunks take
+ * more than 1.2 times the size of their texts, the sparse ones are compacted.
  */
 export function createChunks({ chunk, offset, length, seq }: Columns): Chunks {
   const all: SharedArrayBuffer[] = [];

@@ -1,22 +1,22 @@
 import { levelOf } from './levels.ts';
 import type { Moment } from './types.ts';
 
-/** A line that comes later than this after the one before it begins an entry, whatever it looks like. */
+/** A line that follows the previous one by more than this many ms always starts a new entry. */
 const longestGap = 1000;
 const mostLines = 10_000;
-/** Bytes looked at for what a line is. */
+/** Number of leading bytes inspected to classify a line. */
 const looked = 160;
 
 const [tab, space, digit0, digit9] = [0x09, 0x20, 0x30, 0x39];
 const colon = 0x3a;
 
-/** What may follow without being indented. */
+/** The kind of stack trace being read, which determines the unindented lines that may continue the entry. */
 type Mode = 'any' | 'frames' | 'traced' | 'go';
 
 /**
- * Tells lines that begin an entry from those that belong to the one before: indented lines, traces of Python, Java, Node and
- * Go, DETAIL and its like of Postgres. Returns `at` itself for the former, else the moment that began the entry. One tracker
- * serves one stream (stdout or stderr of one container).
+ * Groups lines into multi-line log entries. Continuation lines are indented lines, Python, Java, Node and Go stack
+ * traces, and PostgreSQL's DETAIL and similar lines. The tracker returns `at` itself for an entry's first line,
+ * otherwise the timestamp of that first line. Use one tracker per stream (stdout or stderr of one container).
  */
 export function entryTracker(): (text: Uint8Array, at: Moment) => Moment {
   const head = new Uint8Array(looked);
@@ -84,7 +84,7 @@ const isLetter = (byte: number): boolean => (byte >= 0x41 && byte <= 0x5a) || (b
 const isNamePart = (byte: number): boolean =>
   isLetter(byte) || (byte >= digit0 && byte <= digit9) || byte === 0x2e || byte === 0x5f || byte === 0x24;
 
-/** Where the dotted name at the beginning ends; 0 when there is none. */
+/** Returns the end offset of the dotted identifier that starts the line, or 0 if there is none. */
 function nameEnd(text: Uint8Array): number {
   const first = text[0] ?? 0;
   if (!isLetter(first) && first !== 0x5f) return 0;
@@ -94,13 +94,13 @@ function nameEnd(text: Uint8Array): number {
   return end;
 }
 
-/** `ValueError: …` or `KeyboardInterrupt`, a trace's last line. */
+/** Matches the last line of a Python traceback, such as `ValueError: …` or `KeyboardInterrupt`. */
 function isRaised(text: Uint8Array): boolean {
   const end = nameEnd(text);
   return end > 0 && (end === text.length || text[end] === colon);
 }
 
-/** `java.lang.IllegalStateException: …`, `TypeError: …`: what was thrown, below the line that tells of it. */
+/** Matches an exception printed below its log message, such as `java.lang.IllegalStateException: …` or `TypeError: …`. */
 function isThrown(text: Uint8Array): boolean {
   const end = nameEnd(text);
   if (end < 6 || (end < text.length && text[end] !== colon)) return false;
@@ -125,8 +125,8 @@ const isGoTrace = (text: Uint8Array): boolean =>
 const details = ['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'STATEMENT', 'BACKTRACE'];
 
 /**
- * Whether it is a line of Postgres that goes with the message before it. These carry log_line_prefix too, which may be
- * anything, but after the word there are always a colon and two spaces:
+ * Whether the line is a PostgreSQL detail line (DETAIL, HINT, ...) of the previous message. These lines also carry the
+ * arbitrary log_line_prefix, but the keyword is always followed by a colon and two spaces:
  * https://www.postgresql.org/docs/15/runtime-config-logging.html, error_severity in elog.c.
  */
 function isDetail(text: Uint8Array): boolean {

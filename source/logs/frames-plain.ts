@@ -1,25 +1,25 @@
 import type { Message } from './frames.ts';
 import { stampReader } from './stamp.ts';
 
-/** Bytes of text that Docker takes at once (moby daemon/logger/copier.go, defaultBufSize): a longer line comes in parts. */
+/** Docker splits longer lines into parts of this many bytes (moby daemon/logger/copier.go, defaultBufSize). */
 export const partLength = 16 * 1024;
 const longestStamp = 40;
-/** Where the last digit of a fraction stands: engines write nine. */
+/** Offset of the last fractional digit in a timestamp; engines write nine digits. */
 const nanosecond = 28;
 
 /**
- * Takes the stream of a container with a terminal apart: that has no frames, so a line's end is also a message's end, and in
- * the middle of a line a stamp stands after each 16 KiB. A line that was never ended (the process died, or the engine is
- * Podman, which hands on what it has) is followed by the next stamp at once: that is seen where a chunk begins with it, since
- * engines send each message in a chunk of its own. In a flood chunks begin anywhere, perhaps with a time that a program
- * itself has written: that has rarely nine digits, and is older than the engine's before it.
+ * Splits the log stream of a container with a TTY into messages. The stream has no frames: a newline ends a message,
+ * and within a long line a new timestamp follows every 16 KiB. An unterminated line (the process died, or Podman sent a
+ * partial line) is followed directly by the next timestamp. That is detected when a chunk starts with one, because
+ * engines send each message in its own chunk. In a flood, chunks can start anywhere, even at a time that the program
+ * itself logged, but that rarely has nine digits and is older than the engine's preceding timestamp.
  */
 export function plainReader(message: Message): { push(chunk: Uint8Array): void; end(): void } {
   const stamp = stampReader();
   const carry = new Uint8Array(partLength + longestStamp);
   let have = 0;
 
-  /** How long a message may be that begins there. */
+  /** Maximum length of a message that starts at `from`, including its timestamp. */
   const longest = (bytes: Uint8Array, from: number, to: number) =>
     Math.max(0, stamp.read(bytes, from, Math.min(to, from + longestStamp)) - from) + partLength;
 
@@ -28,7 +28,7 @@ export function plainReader(message: Message): { push(chunk: Uint8Array): void; 
     have = 0;
   }
 
-  /** Whether a chunk is a message of its own, and not more of the open one. */
+  /** Whether the chunk starts a new message rather than continuing the current one. */
   function begins(chunk: Uint8Array): boolean {
     if (!isDigit(chunk[nanosecond]) || isDigit(chunk[nanosecond + 1])) return false;
     if (stamp.read(chunk, 0, Math.min(chunk.length, longestStamp)) < 0) return false;

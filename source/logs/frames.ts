@@ -1,32 +1,32 @@
 /**
- * What the engine sends at once: a line, or a part of one, behind its stamp. The bytes are only valid during the call.
- * `skipped`: how many of them were left out at its end.
+ * Receives one engine message: a timestamp followed by a line or part of a line. The bytes are valid only during the
+ * call. `skipped` is the number of bytes truncated from the end.
  */
 export type Message = (kind: 'out' | 'err', bytes: Uint8Array, from: number, to: number, skipped: number) => void;
 
 export type Frames = {
-  /** Takes what came next; -1, or from where on it is no frames: then nothing may be pushed any more. */
+  /** Parses a chunk. Returns -1, or the offset where the data is not a valid frame; `push` must not be called after that. */
   push(chunk: Uint8Array): number;
-  /** The beginning of a frame that has not ended, taken before `push` found no frames; for reading it otherwise. */
+  /** The bytes of an incomplete frame buffered before `push` found invalid data, so that they can be read as plain text. */
   readonly rest: Uint8Array;
 };
 
 const headLength = 8;
-/** Of a single frame: Docker's have 16 KiB at most; what is longer is cut, so that a head that lies costs no memory. */
+/** Longer frames are truncated, so that a corrupt header cannot exhaust memory. Docker's frames are at most 16 KiB. */
 const keptLength = 128 * 1024;
-/** No engine sends that at once: the head is none. */
+/** No engine sends a frame this long, so a header with a greater length is invalid. */
 const possibleLength = 16 * 1024 * 1024;
 
 /**
- * Takes a stream of frames apart: a head of the stream's number (1 stdout, 2 stderr, 3 the engine's own errors), three zeros
- * and the length, then the payload (docs.docker.com/reference/api/engine, ContainerAttach, "Stream format"). Chunks may end
- * anywhere. A frame that lies in one chunk, as nearly all do, is not copied.
+ * Demultiplexes a framed log stream. Each frame has a header with the stream number (1 stdout, 2 stderr, 3 engine
+ * errors), three zero bytes and the length, followed by the payload (docs.docker.com/reference/api/engine,
+ * ContainerAttach, "Stream format"). Chunks may end anywhere. A frame within one chunk, the common case, is not copied.
  */
 export function frameReader(message: Message): Frames {
   let carry = new Uint8Array(1024);
-  /** Bytes of the open frame in `carry`, its head included. */
+  /** Bytes of the incomplete frame in `carry`, including its header. */
   let have = 0;
-  /** Bytes of the open frame that are still to be dropped. */
+  /** Bytes of the incomplete frame that remain to be discarded. */
   let toSkip = 0;
   let skipped = 0;
 
@@ -40,7 +40,7 @@ export function frameReader(message: Message): Frames {
     have += to - from;
   }
 
-  /** Goes on with the open frame; where the next one begins, or -1 when the chunk is used up, -2 when it is no frame. */
+  /** Continues the incomplete frame. Returns the next frame's offset, -1 if the chunk is used up, or -2 for a bad header. */
   function goOn(chunk: Uint8Array): number {
     let at = 0;
     if (have < headLength) {
@@ -96,7 +96,7 @@ export function frameReader(message: Message): Frames {
   };
 }
 
-/** A frame's length; -1 when what stands there is no head. */
+/** Returns the frame's payload length, or -1 if the bytes at `at` are not a valid header. */
 function lengthAt(bytes: Uint8Array, at: number): number {
   const stream = bytes[at] as number;
   if (stream > 3 || (bytes[at + 1] as number) + (bytes[at + 2] as number) + (bytes[at + 3] as number) > 0) return -1;

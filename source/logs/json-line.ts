@@ -1,25 +1,24 @@
 import type { Level, LineKind, Moment, Source } from './types.ts';
 
-/** A line as `paws-top logs --json` and a saved file have it: one object a line. */
+/** A log line in the JSON Lines format of `paws-top logs --json` and of saved files. */
 export type JsonLine = {
   /** ISO 8601 in UTC with nanoseconds. */
   readonly at: string;
-  /** null: a marker, which is of none. */
+  /** null for a marker, which belongs to no service. */
   readonly service: string | null;
-  /** `api-2`; absent where the service has one container. */
+  /** The replica name, e.g. `api-2`. Absent if the service has only one container. */
   readonly replica?: string;
   readonly container: string | null;
-  /** `note` is a line of our own: a restart, a marker. */
+  /** `note` is a line inserted by paws-top, such as a restart notice or a marker. */
   readonly stream: 'stdout' | 'stderr' | 'note';
   readonly level: Level | null;
   readonly text: string;
-  /** Bytes that were left out at its end; absent where it is whole. */
+  /** Number of bytes truncated from the end. Absent if the line is complete. */
   readonly cutBytes?: number;
 };
 
 const streams = { out: 'stdout', err: 'stderr', note: 'note' } as const;
 
-/** The object that stands for a line. */
 export function jsonLine(
   line: {
     readonly at: Moment;
@@ -42,6 +41,6 @@ export function jsonLine(
   };
 }
 
-/** `2026-11-23T21:04:11.123456789Z`. */
+/** Formats a timestamp like `2026-11-23T21:04:11.123456789Z`. */
 export const isoMoment = ({ ms, ns }: Moment): string =>
   `${new Date(ms).toISOString().slice(0, -1)}${String(ns).padStart(6, '0')}Z`;

@@ -1,7 +1,7 @@
 import type { Level } from './types.ts';
 import { eachPair, valueText } from './understand-json.ts';
 
-/** Words for levels, lower-case, of all systems and libraries we know. LOG of Postgres is news that nobody has to act upon. */
+/** Lowercase level names used by known systems and libraries. PostgreSQL's LOG needs no action, so it maps to info. */
 const words = new Map<string, Level>([
   ...(['trace', 'trc', 'verbose', 'silly', 'finest', 'finer', 'fine', 'debug', 'dbug', 'dbg'] as const).map(
     named('debug'),
@@ -30,18 +30,18 @@ const klogLetters = new Map<string, Level>([
   ['E', 'error'],
   ['F', 'fatal'],
 ]);
-/** Keys that hold a level in JSON. */
+/** JSON keys that hold a log level. */
 export const levelKeys: ReadonlySet<string> = new Set(
   'level severity lvl levelname loglevel log_level log.level Level Severity @level @l'.split(' '),
 );
 
-/** Only near a line's beginning is a word a level; later it's what the message is about. */
+/** A level name counts only within this many leading characters; later it is part of the message. */
 const headLength = 160;
-/** Far into an object nobody keeps its level. */
+/** Only this many leading characters of a JSON object are searched for a level. */
 const jsonLength = 4096;
 
 const redisHead = /^\d{1,7}:[A-Z] \d{1,2} [A-Z][a-z]{2} \d{4} [\d:.]{8,15} ([.\-*#]) /;
-// Postgres always writes two spaces there, whatever its prefix is.
+// PostgreSQL always writes two spaces after the colon, regardless of log_line_prefix.
 const postgresHead = /(?:^|[\s>|\]])(DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC): {2}/;
 const postgresDetail = /(?:^|[\s>|\]])(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT): {2}/;
 const klogHead = /^([IWEF])\d{4} \d\d:\d\d:\d\d/;
@@ -52,13 +52,13 @@ const names =
 const bracketed = new RegExp(`[[(<|] ?(${names}) ?[\\])>|:]`, 'i');
 const capital = new RegExp(`(?:^|[\\s\\]|:])(${names})(?=[\\s:|\\],!]|$)`);
 const opening = new RegExp(`^(?:[\\w./-]{1,40}: )?(${names}): |^npm (err)(?:or|!) `, 'i');
-// What may stand before a level: a time, a thread, the name of a program. Two words of prose may not.
+// A level may be preceded by a time, a thread or a program name, but not by two words of prose.
 const before = /^(?:[^A-Za-z]|[A-Z][a-z]{2} +\d|\S{1,60}[:|\]] *$)/;
 const prose = /[a-z]{2,} +[a-z]{2,} /;
 const thrown = /^(?:Uncaught |Unhandled |\[)?[\w.$]{0,100}(?:Error|Exception)(?:: | \[|$)/;
 const escapes = /\x1b\[[0-9;:]{0,40}m/g;
 
-/** How bad a line says it is; null when it doesn't say. Only looks at its beginning. */
+/** Parses the log level from the start of a line. Returns null if the line has none. */
 export function levelOf(text: string): Level | null {
   const first = text.charCodeAt(0);
   if (first === 0x7b) return levelOfJson(text);
@@ -102,7 +102,7 @@ function levelOfJson(text: string): Level | null {
   return level;
 }
 
-/** A level as JSON has it: a word, or a number as pino and bunyan count, from 10 (trace) to 60 (fatal). */
+/** Parses a JSON level value: a name, or a pino/bunyan number from 10 (trace) to 60 (fatal). */
 export function levelOfValue(value: string): Level | null {
   const word = wordLevel(value);
   if (word !== null) return word;

@@ -5,31 +5,31 @@ import { isBefore } from './follow/follow-bookmark.ts';
 import { createFollowing } from './follow/following.ts';
 import type { Bounds, Following, Line, Logs, Moment, Sink } from './types.ts';
 
-/** Those who subscribed are told no more often. */
+/** Minimum interval between notifications to subscribers. */
 const noticeMs = 100;
-/** A key waits no longer than this for levels. */
+/** Time slice for computing log levels, and thus the longest that this can delay a key press. */
 const levelsMs = 3;
 
 export type LogsOptions = {
-  /** Called once services are chosen, and again whenever the engine is lost. */
+  /** Connects to the engine. Called once services are selected, and again whenever the connection is lost. */
   readonly connect: () => Promise<Engine>;
-  /** As discovery takes it: null is the stack with the most members. Asked whenever sources are looked for. */
+  /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
   readonly bounds?: Bounds;
-  /** Epoch ms. */
+  /** Returns the current time in epoch ms. */
   readonly now: () => number;
-  /** Runs something so many ms later, unless what it returns is called. */
+  /** Schedules `run` after `ms` and returns a function that cancels it. */
   readonly after: (ms: number, run: () => void) => () => void;
-  /** Where lines come from. Default: the engine's containers. */
+  /** Creates the source of log lines. Default: the engine's containers. */
   readonly follow?: (sink: Sink) => Following;
 };
 
-/** Streams, buffer and search as one. No engine is connected before services are chosen, no thread runs before a search. */
+/** Combines log streams, buffer and search. The engine connection and the search worker are created only when needed. */
 export function createLogs({ connect, project, bounds = defaultBounds, now, after, follow }: LogsOptions): Logs {
   const buffer = createBuffer(bounds);
   const finder = createFinder(buffer);
   const listeners = new Set<() => void>();
-  /** Something has come since the last `settle`; `changed`: beside lines. */
+  /** `pending`: there was an update since the last `settle`. `changed`: something other than the lines was updated. */
   let pending = false;
   let changed = false;
   let settledVersion = buffer.version;
@@ -45,10 +45,10 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
     toldAt = now();
     for (const listener of [...listeners]) listener();
   };
-  // Never at once: this is called from within a stream's event, for each line.
+  // Always defers the notification, because this runs in a stream's event handler for every line.
   const announce = () => {
     pending = true;
-    // A clock that was set back must not stop the notices.
+    // Cap the delay, so that a clock that was set back does not stall notifications.
     cancel ??= after(Math.min(noticeMs, Math.max(0, toldAt + noticeMs - now())), notice);
   };
   const note = () => {
@@ -63,7 +63,7 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
   const levelsBefore = (position: number) => {
     cancelLevels = null;
     const until = performance.now() + levelsMs;
-    // What falls out meanwhile moves the others down: some are asked twice, which costs nothing.
+    // Evictions between slices shift the positions, so some lines are visited twice, which is cheap.
     let left = Math.min(position, buffer.size);
     while (left > 0 && performance.now() < until) {
       for (let few = 100; few > 0 && left > 0; few -= 1) buffer.level(buffer.slotAt(--left));
@@ -87,7 +87,7 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
     finder,
     following,
     mark(text) {
-      // The engine's clock may be ahead of ours: a marker stands after what was there before it.
+      // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
       const here = momentOf(now());
       const at = isBefore(newest, here) ? here : next(newest);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });

@@ -1,17 +1,17 @@
-/** A binary heap whose items change in place: who changes one says in which direction. */
+/** A binary min-heap whose items are mutated in place. After changing an item, call `risen` or `sunk`. */
 export type Heap<T> = {
-  /** The first one at the top, the others in no particular order. */
+  /** The first item is the top of the heap; the rest are in no particular order. */
   readonly items: readonly T[];
   push(item: T): void;
-  /** Takes the top one out. */
+  /** Removes the top item. */
   pop(): void;
-  /** This one comes earlier now. */
+  /** Restores the heap after `item` has changed to sort earlier. */
   risen(item: T): void;
-  /** The top one comes later now. */
+  /** Restores the heap after the top item has changed to sort later. */
   sunk(): void;
 };
 
-/** `before`: whether one comes earlier than another. */
+/** `before` returns whether `a` sorts before `b`. */
 export function heapOf<T>(before: (a: T, b: T) => boolean): Heap<T> {
   const items: T[] = [];
 

@@ -1,55 +1,56 @@
 import { heapOf } from './merge-heap.ts';
 import type { Level, Line, LineKind, Moment, Sink } from './types.ts';
 
-/** A line that waits for its turn: as it came, with its text in memory of its own. */
+/** A log line queued in the merge, with its own copy of the text. */
 export type Waiting = {
   readonly source: number;
   readonly kind: LineKind;
   readonly at: Moment;
   readonly entry: Moment;
   readonly cut: number;
-  /** Its text is `chunk[start, end)`. */
+  /** The text is `chunk[start, end)`. */
   readonly chunk: Buffer;
   readonly start: number;
   readonly end: number;
-  /** When it came, by the clock of the merge. */
+  /** Arrival time according to the merge's `clock`. */
   readonly came: number;
-  /** Nothing to the merge: for those whom it goes out to. */
+  /** Not used by the merge; the consumer may store the level here. */
   level: Level | null;
 };
 
-/** Where the lines of one source come in. */
+/** The input for the lines of one source. */
 export type Inlet = {
   /** Copies the line. */
   readonly add: Sink;
-  /** All that it had has come, what comes from now on is new: others no longer wait for it to get as far as they are. */
+  /** Signals that the source's history is complete and only live lines follow, so other sources stop waiting for it. */
   caughtUp(): void;
-  /** Nothing comes any more. */
+  /** Signals that the source will send no more lines. */
   end(): void;
 };
 
 export type MergeOptions = {
-  /** The next line. Returns false when no more is wanted for now: `flow` goes on. */
+  /** Receives the next line. Return false for backpressure, and call `flow` to resume. */
   readonly out: (line: Waiting) => boolean;
   /**
-   * While a source is open that has not caught up, a line waits until every such source has got as far, which is exact.
-   * After that it waits so many ms since it came, for earlier ones of others.
+   * The reordering window for live lines: each waits this long after arrival for earlier lines from other sources.
+   * While any source is still reading history, a line instead waits until all such sources have reached it, which is
+   * exact.
    */
   readonly windowMs: number;
-  /** Bytes held at once by all sources, after which those that are ahead are asked to pause. Default: 32 MiB. */
+  /** Total bytes buffered for all sources before the ones that are ahead are paused. Default: 32 MiB. */
   readonly limit?: number;
-  /** A monotonic clock, ms. */
+  /** A monotonic clock in ms. */
   readonly clock: () => number;
 };
 
 export type Merge = {
-  /** `pause(true)` when its source is ahead and should bring no more, `pause(false)` when it may again. */
+  /** Adds a source. The merge calls `pause(true)` when the source is too far ahead and `pause(false)` to resume it. */
   open(source: number, pause: (on: boolean) => void): Inlet;
-  /** Lets out what may go now. To be called after lines came, and in time for the window. */
+  /** Emits the lines that are ready. Call it after lines arrive and whenever the window may have expired. */
   flow(): void;
-  /** Lets out all that waits, in order, as far as it is wanted. */
+  /** Emits all queued lines, oldest first, until `out` signals backpressure. */
   flush(): void;
-  /** Lines that wait. */
+  /** Number of queued lines. */
   readonly size: number;
 };
 
@@ -57,27 +58,27 @@ type Queue = {
   readonly source: number;
   readonly pause: (on: boolean) => void;
   lines: Waiting[];
-  /** The first of `lines` that has not gone out. */
+  /** Index of the first line in `lines` that has not been emitted. */
   head: number;
   bytes: number;
-  /** The latest entry that came. */
+  /** The latest entry timestamp received. */
   high: Moment;
   caughtUp: boolean;
   ended: boolean;
   paused: boolean;
 };
 
-/** stdout and stderr of a container are stamped by two writers, and the last line of an entry comes after others. */
+/** Allowed disorder within a source: stdout and stderr are timestamped separately, and continuation lines arrive late. */
 const slackMs = 250;
 const mostLines = 8_192;
 const chunkBytes = 64 * 1024;
 const beginning: Moment = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
 
-/** Merges streams by (moment of the entry, source, arrival), in bounded memory. Lines of one source come nearly in order. */
+/** Merges nearly sorted log streams by entry timestamp, then source, then arrival, using bounded memory. */
 export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: MergeOptions): Merge {
-  /** Those that are open. */
+  /** The queues of the sources that have not ended. */
   const queues: Queue[] = [];
-  /** Those with lines, the one whose line is next at the top. */
+  /** The non-empty queues; the one with the next line to emit is on top. */
   const heap = heapOf(before);
   let chunk = Buffer.allocUnsafeSlow(chunkBytes);
   let used = 0;
@@ -118,19 +119,19 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
     }
   }
 
-  /** Up to where nothing can come in between any more: the least that a source has got to. null: all have caught up. */
+  /** The low watermark: the earliest position reached by a source still reading history. null if all have caught up. */
   function settled(): Key | null {
     let least: Key | null = null;
     for (const { caughtUp, paused, high, source } of queues) {
       if (caughtUp) continue;
-      // What is paused brings nothing before these go out, so that it must not wait for more.
+      // A paused source sends nothing until its lines are emitted, so do not wait for more from it.
       const key = { entry: paused ? high : { ms: high.ms - slackMs, ns: high.ns }, source };
       if (least === null || compareKeys(key, least) < 0) least = key;
     }
     return least;
   }
 
-  /** Up to where lines have waited long enough, or where there is no more room for those that wait. */
+  /** The latest position that must be emitted, because its lines have waited out the window or their queue is full. */
   function due(before: number): Key | null {
     let most: Key | null = null;
     for (const { lines, head, paused, high, source } of heap.items) {
@@ -143,7 +144,7 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
     return most;
   }
 
-  /** Lets out in order, up to a key (null: all). Returns whether more is wanted. */
+  /** Emits the sorted lines up to `last` (null: all). Returns false if `out` signalled backpressure. */
   function release(last: Key | null): boolean {
     for (let queue = heap.items[0]; queue !== undefined; queue = heap.items[0]) {
       const line = queue.lines[queue.head] as Waiting;
@@ -167,7 +168,7 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
     return true;
   }
 
-  /** Those that were asked to pause go on once half of their room is free. */
+  /** Resumes each paused source once its queue is at most half full. */
   function resume(): void {
     for (const queue of queues) {
       if (!queue.paused || queue.bytes * 2 > room() || (queue.lines.length - queue.head) * 2 > mostLines) continue;
@@ -177,7 +178,7 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
   }
 
   function flow(): void {
-    // Letting some out may let those in that the others waited for.
+    // Emitting lines can resume a source and bring in the lines that others were waiting for.
     for (let before = -1; before !== waiting; ) {
       before = waiting;
       const last = settled() ?? (queues.length === 0 ? null : due(clock() - windowMs));
@@ -227,7 +228,7 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
 
 type Key = { readonly entry: Moment; readonly source: number };
 
-/** What a waiting line takes beside its text. */
+/** Memory overhead of a queued line, in addition to its text. */
 const lineBytes = 120;
 
 export function compare(a: Moment, b: Moment): number {

@@ -4,12 +4,12 @@ import { at, type Before } from './buffer-columns.ts';
 export type SortRuns = (slots: Int32Array, count: number) => void;
 
 /**
- * A merge sort of the runs that are there: what comes from one source is in order mostly, so that sorted slots cost one look
- * each, and those of a few sources a few. Faster than `sort` with a comparison, which knows no runs.
+ * Creates a natural merge sort. Each source's lines are mostly sorted, so sorted input costs one comparison per slot
+ * and a few sources cost only a few. This beats `sort` with a comparator, which does not exploit the runs.
  */
 export function createSortRuns(capacity: number, before: Before): SortRuns {
   const spare = new Int32Array(capacity);
-  /** Where runs end; a run begins where the one before it ends. */
+  /** The end index of each run. A run starts where the previous one ends. */
   const ends = new Int32Array(capacity);
 
   const findRuns = (slots: Int32Array, count: number) => {

@@ -1,19 +1,19 @@
 import { at, type Before } from './buffer-columns.ts';
 
-/** Slots in the order of their lines. */
+/** The buffer's slots, sorted by the order of their lines. */
 export type Order = {
   readonly size: number;
   slotAt(position: number): number;
-  /** The first position whose slot is not left of what is sought, which must be so for all after it too. */
+  /** Binary search: returns the first position for which `left` is false. It must be false for all later positions too. */
   search(left: (slot: number) => boolean): number;
-  /** Drops so many of the oldest. */
+  /** Removes the `count` oldest slots. */
   drop(count: number): void;
-  /** Puts sorted slots among the others. Costs as much as there are of them and of those that come to stand after one. */
+  /** Merges in sorted slots. The cost is linear in their number plus the number of existing slots that must shift. */
   merge(sorted: Int32Array): void;
   clear(): void;
 };
 
-/** A window that slides through an array twice as long as it may get, and is moved back where it would not fit. */
+/** Keeps the slots in a window that slides through an array of twice the capacity and moves back when it hits the end. */
 export function createOrder(capacity: number, before: Before): Order {
   const slots = new Int32Array(Math.max(2 * capacity, 1024));
   let start = 0;

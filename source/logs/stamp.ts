@@ -1,30 +1,27 @@
-/** Reads the time that the engine puts before what a container wrote. */
+/** Parses the timestamp that the engine prefixes to container output. */
 export type StampReader = {
-  /**
-   * Where the text behind the stamp at `from` begins, or -1 when none stands there; after a stamp `ms` and `ns` are those of
-   * a Moment.
-   */
+  /** Parses a timestamp at `from` into `ms` and `ns`. Returns the offset of the text after it, or -1 if there is none. */
   read(bytes: Uint8Array, from: number, to: number): number;
   ms: number;
   ns: number;
 };
 
-/** `2026-11-23T21:24:36`: what is the same in all lines of a second. */
+/** Length of `2026-11-23T21:24:36`, the prefix shared by all lines within one second. */
 const secondLength = 19;
 const [zero, nine, dot, zulu, space, plus, minus] = [48, 57, 46, 90, 32, 43, 45];
 
 /**
- * RFC 3339 with a fraction of any length: Docker always writes nine digits and Z (moby api/types/time/timestamp.go,
- * RFC3339NanoFixed), Podman the machine's offset as well. Digits are read by hand, since a Date for each line costs more than
- * all else that is done with it; the second that was read last is kept.
+ * Parses RFC 3339 with a fraction of any length. Docker always writes nine digits and Z (moby
+ * api/types/time/timestamp.go, RFC3339NanoFixed); Podman may write the local UTC offset. The digits are parsed by hand
+ * and the last second is cached, because a Date per line would cost more than all other processing.
  */
 export function stampReader(): StampReader {
   const kept = new Uint8Array(secondLength);
   let second = 0;
 
-  /** Whether the second at `from` is the kept one now. */
+  /** Parses the whole-second part at `from` into the cache. Returns false if it is invalid. */
   function takeSecond(bytes: Uint8Array, from: number): boolean {
-    // From its end: that is where seconds differ.
+    // Compare from the end, where timestamps differ first.
     let at = secondLength - 1;
     while (at >= 0 && bytes[from + at] === kept[at]) at--;
     if (at < 0) return true;
@@ -70,7 +67,7 @@ export function stampReader(): StampReader {
   return reader;
 }
 
-/** Epoch ms, or NaN. */
+/** Parses the whole-second part as epoch ms. Returns NaN if it is invalid. */
 function secondAt(bytes: Uint8Array, from: number): number {
   if (bytes[from + 4] !== minus || bytes[from + 7] !== minus || bytes[from + 10] !== 84) return Number.NaN;
   if (bytes[from + 13] !== 58 || bytes[from + 16] !== 58) return Number.NaN;
@@ -78,7 +75,7 @@ function secondAt(bytes: Uint8Array, from: number): number {
   return Date.UTC(part(0, 4), part(5, 2) - 1, part(8, 2), part(11, 2), part(14, 2), part(17, 2));
 }
 
-/** `+02:00` in ms, without its sign, or NaN. */
+/** Parses a UTC offset such as `+02:00` as unsigned ms. Returns NaN if it is invalid. */
 function offsetAt(bytes: Uint8Array, at: number, to: number): number {
   if (to - at < 6 || bytes[at + 3] !== 58) return Number.NaN;
   return (numberAt(bytes, at + 1, 2) * 60 + numberAt(bytes, at + 4, 2)) * 60_000;

@@ -1,131 +1,131 @@
-/** What logs are made of. Times are epoch ms beside nanoseconds within that millisecond: a number alone can't hold both. */
+/** Types for container logs. Times are epoch ms plus nanoseconds, because one number cannot hold that precision. */
 
-/** A moment as Docker stamps it: `ms` is a whole number of epoch ms, `ns` the nanoseconds within it, 0–999 999. */
+/** A Docker log timestamp: `ms` is whole epoch ms, `ns` the nanoseconds within that millisecond (0–999 999). */
 export type Moment = { readonly ms: number; readonly ns: number };
 
 export const levels = ['debug', 'info', 'notice', 'warning', 'error', 'fatal'] as const;
-/** How bad a line says it is. What says nothing has none (null), which is shown wherever info is. */
+/** A line's severity. A line without one has the level null and is shown wherever info lines are shown. */
 export type Level = (typeof levels)[number];
 
-/** `out` and `err` are the container's; `note` is a line of our own: a restart, a marker. */
+/** `out` and `err` are the container's stdout and stderr. `note` is inserted by paws-top, e.g. for a restart or a marker. */
 export const lineKinds = ['out', 'err', 'note'] as const;
 export type LineKind = (typeof lineKinds)[number];
 
-/** Where lines come from. A container that is recreated under its name is the same source. */
+/** A source of log lines. A container that is recreated under the same name remains the same source. */
 export type Source = {
-  /** Counts up from 0; what lines name it by. */
+  /** Sequential from 0. Lines refer to their source by this index. */
   readonly index: number;
-  /** Container's name. */
+  /** The container name. */
   readonly container: string;
-  /** The Compose service, else the container's name. */
+  /** The Compose service name, or the container name if there is none. */
   readonly service: string;
-  /** `api-2`, once its service has several sources. */
+  /** The replica name, e.g. `api-2`. Set once the service has several sources. */
   readonly replica?: string;
 };
 
-/** A line as it comes from a stream. */
+/** A log line as read from a stream. */
 export type Line = {
-  /** Index of its source; -1 for a note that is of none: a marker. */
+  /** The index of the line's source; -1 for a marker, which has no source. */
   readonly source: number;
   readonly kind: LineKind;
   readonly at: Moment;
   /**
-   * The moment of the entry that it belongs to: a DETAIL of Postgres or a frame of a stack trace has that of its first line, so
-   * that it is kept beside it. Else the same object as `at`.
+   * The timestamp of the first line of the multi-line entry that this line continues, so that a PostgreSQL DETAIL or a
+   * stack frame stays with its message. For any other line this is the same object as `at`.
    */
   readonly entry: Moment;
-  /** Without its end of line. Not valid UTF-8 perhaps; only valid until the callback returns. */
+  /** The text without its newline. It may be invalid UTF-8, and can be used only until the callback returns. */
   readonly text: Uint8Array;
-  /** Bytes that were left out at its end, because it was longer than a line may be. */
+  /** Number of bytes truncated from the end because the line exceeded the maximum length. */
   readonly cut: number;
 };
 
-/** Where lines go. Called from a stream's data event: it must be quick and never throw. */
+/** Receives log lines. It is called from a stream's 'data' event, so it must be fast and never throw. */
 export type Sink = (line: Line) => void;
 
-/** A kept line. The slot is used again once the line has fallen out: `holds` tells. */
+/** Identifies a buffered line. Slots are reused after eviction; `holds` checks whether the line is still there. */
 export type LineId = { readonly slot: number; readonly seq: number };
 
 export type Bounds = { readonly lines: number; readonly bytes: number };
 
-/** One ring for all lines, in order: by their entry's moment, then source, then arrival. Positions count from 0, the oldest. */
+/** A ring buffer of all lines, sorted by entry timestamp, then source, then arrival. Position 0 is the oldest line. */
 export type LogBuffer = {
   readonly bounds: Bounds;
-  /** Copies the line. It is not yet in its place: `settle` puts it there. */
+  /** Copies the line in. It has no position until `settle` is called. */
   readonly add: Sink;
-  /** Puts what was added into its place and drops what is beyond the bounds. Returns the slots of new lines that were kept. */
+  /** Sorts in the added lines and evicts any beyond the bounds. Returns the slots of the new lines that were kept. */
   settle(): Int32Array;
-  /** Lines in their places. */
+  /** Number of lines that have a position. */
   readonly size: number;
   slotAt(position: number): number;
-  /** Where a slot stands now, or null when its line has fallen out. */
+  /** Returns the line's current position, or null if it has been evicted. */
   positionOf(line: LineId): number | null;
-  /** The first position at or after a moment; `size` when there is none. */
+  /** Returns the first position at or after a time, or `size` if there is none. */
   positionAt(ms: number): number;
   idOf(slot: number): LineId;
   holds(line: LineId): boolean;
-  /** Epoch ms. */
+  /** The line's timestamp in epoch ms. */
   ms(slot: number): number;
   /** Nanoseconds within that millisecond. */
   ns(slot: number): number;
   source(slot: number): number;
   kind(slot: number): LineKind;
   cut(slot: number): number;
-  /** It belongs to the entry of the line before it. */
+  /** Whether the line continues the multi-line entry of the previous line. */
   continues(slot: number): boolean;
-  /** Found when first asked; a line that continues has its entry's. */
+  /** The log level, computed on first use. A continuation line has the level of its entry. */
   level(slot: number): Level | null;
   /** A view, not a copy: valid until the next `add` or `settle`. */
   bytes(slot: number): Buffer;
-  /** As UTF-8, with U+FFFD for what is none. */
+  /** The text decoded as UTF-8, with U+FFFD for invalid bytes. */
   text(slot: number): string;
-  /** Since the beginning, or since it was cleared. `lost`: what fell out at the old end. */
+  /** Counts since the buffer was created or cleared. `lost` is the number of evicted lines. */
   readonly counts: { readonly added: number; readonly lost: number; readonly keptBytes: number };
-  /** Counts up whenever something in it changed. */
+  /** Incremented whenever the buffer's contents change. */
   readonly version: number;
   clear(): void;
-  /** Memory that a search in another thread reads: see finder.ts. */
+  /** Shared memory that the search worker reads; see finder.ts. */
   readonly shared: SharedLines;
 };
 
 /**
- * The part of a buffer that another thread may read. A slot's text is `length` bytes at `offset` of `chunks[chunk]`. Texts are
- * moved together while others fall out, so a reader copies what it needs and believes the copy only if the slot's `seq`,
- * `chunk` and `offset` are the same after as before, else reads again: a slot loses its seq, or points to its new place, before
- * its bytes are used for another line. Its offset is -1 for the instant in which it is moved.
+ * The part of a buffer that another thread may read. A slot's text is `length` bytes at `offset` in `chunks[chunk]`.
+ * Compaction moves texts, so a reader must copy the text and trust the copy only if the slot's `seq`, `chunk` and
+ * `offset` are unchanged afterwards, and otherwise retry. A slot loses its seq, or points to its new location, before
+ * its bytes are reused. Its offset is -1 while it is being moved.
  */
 export type SharedLines = {
   readonly chunk: Int32Array<SharedArrayBuffer>;
   readonly offset: Int32Array<SharedArrayBuffer>;
   readonly length: Int32Array<SharedArrayBuffer>;
-  /** By slot, from 1 on; 0: no line. A line that was tested is the same one only while this is the same. */
+  /** Each slot's sequence number, starting at 1; 0: empty. A slot holds the same line only while this is unchanged. */
   readonly seq: Float64Array<SharedArrayBuffer>;
-  /** Grows; a chunk that is no longer used is used again, never shrunk. */
+  /** The list only grows: unused chunks are reused, never released. */
   readonly chunks: readonly SharedArrayBuffer[];
 };
 
-/** A search as it goes. It never blocks: lines are tested in another thread, newest first. */
+/** The progress of a search. Searching never blocks: a worker thread tests the lines, newest first. */
 export type Search = {
   readonly pattern: string;
-  /** Kept lines that match, of those tested so far. */
+  /** Number of matching lines in the buffer, among those tested so far. */
   readonly hits: number;
   readonly tested: number;
   readonly total: number;
-  /** All that was kept when it began has been tested: what has come since is at most a moment behind. */
+  /** True once all lines that were buffered when the search began have been tested. Newer lines lag only briefly. */
   readonly caughtUp: boolean;
-  /** `not a regular expression (…)`, `takes too long on a line`: nothing is found then. */
+  /** Why the search failed and has no matches, e.g. `not a regular expression (…)` or `takes too long on a line`. */
   readonly trouble: string | null;
 };
 
 export type Finder = {
-  /** Searches anew; null ends it. A pattern all in lower case matches any case. */
+  /** Starts a new search; null ends the search. An all-lowercase pattern is case-insensitive. */
   search(pattern: string | null): void;
   readonly state: Search | null;
-  /** Whether a kept line is known to match. */
+  /** Whether a buffered line is known to match. */
   matches(slot: number): boolean;
-  /** New lines, from `LogBuffer.settle`. */
+  /** Queues new lines, as returned by `LogBuffer.settle`, for the current search. */
   test(slots: Int32Array): void;
-  /** `[from, to)` pairs in a text as it is shown, of the present search; null: not known yet, `subscribe` tells when. */
+  /** The `[from, to)` match ranges in a displayed text. null: not computed yet; subscribers are notified when they are. */
   marks(text: string): readonly (readonly [number, number])[] | null;
   subscribe(listener: () => void): () => void;
   close(): void;
@@ -133,34 +133,34 @@ export type Finder = {
 
 export type SourceState = {
   readonly source: Source;
-  /** `waiting`: it does not run, or is not there; it is followed again as soon as it is. */
+  /** `waiting`: the container is stopped or does not exist. Following resumes as soon as it runs. */
   readonly state: 'reading' | 'following' | 'waiting' | 'lost';
 };
 
-/** Streams of a chosen set of containers into one sink; see follow.ts. */
+/** Streams the logs of a selected set of containers into one sink; see follow.ts. */
 export type Following = {
-  /** Exactly these services are followed from now on; null: all of the project. Taking up one again misses nothing and doubles nothing. */
+  /** Follows exactly these services; null follows the whole project. Reselecting one neither misses nor repeats lines. */
   choose(services: readonly string[] | null): void;
-  /** All that may be chosen. Sources that were ever followed keep their index. */
+  /** All selectable sources. A source that has ever been followed keeps its index. */
   readonly sources: readonly SourceState[];
-  /** What is wrong with the engine, one line; null when nothing is. */
+  /** A one-line description of the current engine error, or null. */
   readonly trouble: string | null;
   subscribe(listener: () => void): () => void;
   stop(): void;
 };
 
-/** Logs for the screen: opened when first asked for. */
+/** The log buffer, search and streams behind the UI. They are opened on first use. */
 export type Logs = {
   readonly buffer: LogBuffer;
   readonly finder: Finder;
   readonly following: Following;
-  /** Puts a line of our own among the others, at this moment. */
+  /** Inserts a marker line at the current time. */
   mark(text: string): void;
-  /** Finds the levels of all lines, a few ms at a time: for whoever is about to choose some, and would wait for them in one frame. */
+  /** Precomputes all log levels, a few ms at a time, so that applying a level filter does not block a frame. */
   findLevels(): void;
-  /** Settles what has come; whether anything is new to see. Once a frame. */
+  /** Merges the newly arrived lines and returns whether there is anything new to show. Call it once per frame. */
   settle(): boolean;
-  /** Something has come, or has been found: at least one `settle` is worth it. Never more often than ten times a second. */
+  /** Notifies the listener, at most ten times per second, when new lines or search results call for a `settle`. */
   subscribe(listener: () => void): () => void;
   close(): void;
 };

@@ -1,6 +1,6 @@
-/** What stands at the top level of a line that is a JSON object, without parsing what is inside. */
+/** Scans the top-level fields of a JSON log line without parsing nested values. */
 
-/** Gets each pair in turn: its key as written (without quotes), and where its value stands. True: that was enough. */
+/** Receives each raw key (without quotes) and the range of its value. Return true to stop the scan. */
 type Visit = (key: string, from: number, to: number) => boolean;
 
 const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a];
@@ -8,8 +8,8 @@ const [brace, braceEnd, bracket, bracketEnd] = [0x7b, 0x7d, 0x5b, 0x5d];
 const isSpace = (code: number): boolean => code === 0x20 || code === 0x09 || code === 0x0a || code === 0x0d;
 
 /**
- * Visits the pairs of an object in their order. Returns whether the text is one object from end to end, or a visit was
- * satisfied. What is nested is only skipped over: brackets are counted, nothing more. Takes time in proportion to the text.
+ * Visits the key-value pairs of a JSON object from first to last, in linear time. Returns true if the whole text is one
+ * object or the visitor stopped the scan. Nested values are skipped by counting brackets, without validation.
  */
 export function eachPair(text: string, visit: Visit): boolean {
   let at = space(text, 0);
@@ -41,7 +41,7 @@ function space(text: string, from: number): number {
   return at;
 }
 
-/** Past the closing quote of the string that opens at `from`; -1 when it doesn't close. */
+/** Returns the offset after the closing quote of the string that starts at `from`, or -1 if it is unterminated. */
 function stringEnd(text: string, from: number): number {
   let close = from;
   for (;;) {
@@ -53,7 +53,7 @@ function stringEnd(text: string, from: number): number {
   }
 }
 
-/** Past the value at `from`; -1 when it doesn't end. */
+/** Returns the offset after the value at `from`, or -1 if it is unterminated. */
 function valueEnd(text: string, from: number): number {
   const first = text.charCodeAt(from);
   if (first === quote) return stringEnd(text, from);
@@ -87,7 +87,7 @@ function nestedEnd(text: string, from: number): number {
   return -1;
 }
 
-/** The text of a value: a string without its quotes and escapes, anything else as it was written. */
+/** Returns a value as text: a string is unquoted and unescaped, anything else is returned as written. */
 export function valueText(text: string, from: number, to: number): string {
   const raw = text.slice(from, to);
   if (raw.charCodeAt(0) !== quote) return raw;

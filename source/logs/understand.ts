@@ -2,27 +2,27 @@ import { levelKeys, levelOf, levelOfValue } from './levels.ts';
 import type { Level } from './types.ts';
 import { eachPair, valueText } from './understand-json.ts';
 
-/** A line taken apart for reading. Nothing in it is harmless yet: see harmless.ts. */
+/** A log line parsed for display. Its text is not yet sanitized for the terminal. */
 export type Understood = {
   readonly level: Level | null;
-  /** What it says, without time and level where these are surely its own; '' when an object has no message. */
+  /** The message, without the time and level if those were recognized with certainty. '' for JSON without a message. */
   readonly message: string;
-  /** What else it carries, in its order: names and values, those that are nested as JSON. */
+  /** The remaining fields as name-value pairs, in their original order. Nested values are JSON text. */
   readonly fields: readonly (readonly [string, string])[];
   readonly format: 'json' | 'text';
 };
 
-/** Longer objects stay text: nobody reads their fields, and a frame must not wait for them. */
+/** Longer JSON objects are treated as plain text: their fields are unreadable anyway, and parsing would delay a frame. */
 const longestObject = 16_384;
 const messageKeys = ['msg', 'message', '@message', '@m', 'event', 'text', 'log'];
 const times = new Set('time ts t timestamp @timestamp @t datetime date asctime Timestamp'.split(' '));
 const looksLikeTime = /^"?(?:\d{4}-\d\d-\d\d|\d{10})/;
-/** Where in the program it was written; of use to its author, who reads it raw. */
+/** Fields with the source code location. They are hidden; a developer can read them in the raw line. */
 const places = new Set(['caller']);
-/** What pino and bunyan put into every line. */
+/** Fields that pino and bunyan add to every line. */
 const constants = new Set(['pid', 'hostname', 'v']);
 
-/** Takes a line apart. Meant for those that are shown: about 10 µs. */
+/** Parses a log line. It takes about 10 µs, so call it only for lines that are displayed. */
 export function understand(text: string): Understood {
   if (text.charCodeAt(0) === 0x7b && text.length <= longestObject) {
     const object = understandObject(text);
@@ -57,11 +57,11 @@ function understandObject(text: string): Understood | null {
   return { level, message: message?.value ?? '', fields, format: 'json' };
 }
 
-// The prefix of the shipped stack: `%m [%p] %q%u@%d `. Others stay as they are.
+// The shipped stack's log_line_prefix, `%m [%p] %q%u@%d `. Lines with other prefixes are left unchanged.
 const postgres = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d{3})? [A-Z]{1,5} \[(\d+)\] (?:(\S+)@(\S+) )?/;
 const postgresLevel = /(?:DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC): {2}/y;
 const postgresDetail = /(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT): {2}/y;
-// Python's logging as Patroni sets it up; `,123` is Python's own default.
+// Python logging as configured by Patroni. The `,123` milliseconds are Python's default.
 const python = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:,\d{3})? (?:DEBUG|INFO|WARNING|ERROR|CRITICAL): /;
 const redis = /^(\d+):([A-Z]) \d{1,2} [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d\.\d{3} [.\-*#] /;
 const redisRoles: Readonly<Record<string, string>> = { M: 'master', S: 'replica', C: 'child', X: 'sentinel' };

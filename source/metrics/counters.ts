@@ -8,11 +8,11 @@ import { systemCalled } from '../systems/systems.ts';
 import type { Family, Labels, Sample } from './exposition.ts';
 import { clustersOf, gauge } from './gauges.ts';
 
-/** A cause's own words have names in them, and would make series without end. */
+/** Fixed label values. A cause's own text contains member names and would create an unbounded number of series. */
 const faults = ['killed', 'stopped', 'failed', 'paused', 'network', 'memory'] as const;
 const causes = ['drill', 'planned', 'dependency', ...faults, 'other', 'unknown'] as const;
 const results: readonly DrillVerdict[] = ['passed', 'failed', 'inconclusive', 'not-run'];
-/** Drill files have names of their users' own. */
+/** Caps the label cardinality, because users choose the names of their drill files. */
 const mostDrills = 40;
 
 function causeOf({ cause }: Incident): (typeof causes)[number] {
@@ -35,13 +35,13 @@ function counter(name: string, help: string) {
 }
 
 export type Counters = {
-  /** `at`: monotonic ms. */
+  /** Updates the counters from the current state. `at` is monotonic time in ms. */
   see(view: Pick<View, 'report' | 'incidents'>, at: number): void;
   drilled(report: DrillReport): void;
   families(): readonly Family[];
 };
 
-/** What has happened since the start. Every series is there with 0 before: else `increase` would miss its first step. */
+/** Counts events since startup. Every series starts at 0, because Prometheus's `increase` would miss its first increment. */
 export function createCounters(): Counters {
   const unwritable = counter('unwritable_seconds', 'For how long it took no writes.');
   const ended = counter('incidents', 'Incidents that are over.');
@@ -73,7 +73,7 @@ export function createCounters(): Counters {
       }
       before = { at, out };
       if (incidents === known) return;
-      // At its end, since its cause may be told late.
+      // Count an incident when it ends, because its cause may be reported late.
       const counted = new Set(known.flatMap(({ id, to }) => (to === null ? [] : id)));
       for (const one of incidents) {
         if (one.to !== null && !counted.has(one.id)) ended.add({ system: one.system, cause: causeOf(one) }, 1);

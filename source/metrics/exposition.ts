@@ -1,9 +1,9 @@
 import { clean } from '../text/text.ts';
 
 export type Labels = Readonly<Record<string, string>>;
-/** null: it is not known, and left out. */
+/** A labelled value. null means unknown, and the sample is omitted. */
 export type Sample = readonly [Labels, number | boolean | null];
-/** `name`: without `paws_top_` before it, and without a counter's `_total`. */
+/** A metric family. `name` excludes the `paws_top_` prefix and a counter's `_total` suffix. */
 export type Family = {
   readonly name: string;
   readonly type: 'gauge' | 'counter';
@@ -18,12 +18,12 @@ export const contentTypes = {
 
 const quoted = (value: string): string => `"${clean(value, 128).toWellFormed().replace(/["\\]/g, '\\$&')}"`;
 
-/** The two formats differ in what a counter's family is called, and in the last line. */
+/** Formats metrics as OpenMetrics or Prometheus text. The two differ only in counter family names and the last line. */
 export function exposition(families: readonly Family[], format: keyof typeof contentTypes): string {
   const lines = families.flatMap(({ name, type, help, samples }) => {
     const series = `paws_top_${name}${type === 'counter' ? '_total' : ''}`;
     const family = format === 'openMetrics' ? `paws_top_${name}` : series;
-    // Names that differ only in what is cleaned away must not make a series twice.
+    // Label values that become equal after sanitizing must not produce duplicate series.
     const values = new Map<string, number>();
     for (const [labels, value] of samples) {
       const pairs = Object.entries(labels).flatMap(([label, text]) => (text === '' ? [] : `${label}=${quoted(text)}`));

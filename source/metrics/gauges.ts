@@ -35,7 +35,7 @@ const scale = Object.entries(ranks)
   .map(([level, rank]) => `${rank} ${level}`)
   .join(', ');
 
-/** How the stack is now. */
+/** Returns the gauges that describe the current state of the stack. */
 export function gaugesOf({ report: whole, snapshot }: Pick<View, 'report' | 'snapshot'>): readonly Family[] {
   const clusters = clustersOf(whole);
   const perCluster = (read: (cluster: Cluster) => Sample[1]) => clusters.map((one): Sample => [one.labels, read(one)]);

@@ -5,8 +5,8 @@ import { StackError } from '../base/errors.ts';
 import { contentTypes, exposition, type Family } from './exposition.ts';
 
 /**
- * Answers `GET /metrics` with what is known already: a scrape asks no member. `read`: null: nothing is known yet.
- * @throws StackError `usage` where `listen` is no address, `precondition` where it can't be had
+ * Serves `GET /metrics` from cached state; a scrape never queries a member. `read` returns null before the first poll.
+ * @throws StackError `usage` if `listen` is not a valid address, `precondition` if it cannot be bound
  */
 export async function serveMetrics(
   listen: string,

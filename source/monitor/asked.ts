@@ -6,11 +6,13 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { Asked } from './event-log.ts';
 
-/** An inspected container may be from before the event that is told last: within this time it has been looked at again, ms. */
+/** An inspect result may predate the latest engine event, but the container is inspected again within this time. */
 const settleMs = 2_000;
 
-/** When the oldest of the answers was asked for that a system is judged by, epoch ms; what comes by itself is of now. What the engine
- * has told is true, so that what is seen of a container counts where nothing was told of it lately, or after the stream was lost. */
+/**
+ * Returns, per source, when the oldest response behind its state was requested, in epoch ms. Pushed data counts as
+ * current. Engine events override inspected container state, unless none came recently or the stream was lost.
+ */
 export function askedOf(snapshot: Snapshot): Asked {
   const oldest = (readings: readonly Reading<unknown>[]): number =>
     Math.min(
@@ -29,7 +31,7 @@ export function askedOf(snapshot: Snapshot): Asked {
 
 type Answers = Readonly<Record<string, Reading<unknown> | undefined>>;
 
-/** All that the members of a system were asked. */
+/** Returns the readings of all queries to all members of a system. */
 const readingsOf = (snapshot: Snapshot, system: Name): readonly Reading<unknown>[] =>
   (snapshot[system] ?? []).flatMap((member) =>
     questionsOf(system).flatMap(({ key }) => (member as unknown as Answers)[key] ?? []),

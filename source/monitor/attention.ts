@@ -5,30 +5,30 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { figureKinds, figures } from './figures.ts';
 
-/** Rounds follow each other so fast while it matters when something happens, ms. */
+/** The poll interval while fast polling is active. */
 const everyMs = 150;
-/** For so long after the last sign of trouble, unless all is well before. */
+/** Fast polling lasts this long after the last sign of a problem, unless the stack recovers sooner. */
 const attentiveMs = 60_000;
-/** All is well for so long: nothing more is to come. */
+/** Fast polling ends once the stack has been healthy for this long. */
 const calmMs = 2_000;
-/** What breaks again and again is watched closely for two minutes, then for a tenth of the time. */
+/** A stack that keeps failing is polled fast for two minutes, and after that for a tenth of the time. */
 const budgetMs = 120_000;
 const refill = 0.1;
 const leastMs = 5_000;
-/** Writes are about to go on after an election, which is worth a look beyond the budget: so long, and at most so often. */
+/** Writes resume shortly after an election, so poll fast even beyond the budget: for `forMs`, at most once per `everyMs`. */
 const election = { forMs: 1_500, everyMs: 7_500 };
 
-/** How often to ask: more often for a while when something has just gone wrong, so that its end is timed well. */
+/** Adapts the poll interval: polls faster for a while after a failure, so that the recovery is timed accurately. */
 export type Attention = {
-  /** Something has happened that may change the stack. */
+  /** Starts fast polling because an event may change the state of the stack. */
   wake(at: number, elected?: boolean): void;
-  /** What is seen now. Wakes where a verdict has changed. */
+  /** Processes the latest report. Starts fast polling if a verdict has changed. */
   look(report: Report, at: number): void;
-  /** ms until the next round. */
+  /** Returns the delay until the next poll, in ms. */
   next(at: number, usualMs: number): number;
 };
 
-/** All times are monotonic, ms. */
+/** All times are monotonic ms. */
 export function createAttention(): Attention {
   let until = Number.NEGATIVE_INFINITY;
   let budget = budgetMs;
@@ -44,7 +44,7 @@ export function createAttention(): Attention {
     const spent = Math.min(passed, Math.max(0, until - (countedAt ?? at)));
     budget = Math.min(budgetMs, Math.max(0, budget - spent) + passed * refill);
     countedAt = at;
-    if (budget < everyMs) until = at; // until something else happens
+    if (budget < everyMs) until = at; // budget spent: poll normally until the next `wake`
   }
 
   function wake(at: number, elected = false): void {
@@ -73,17 +73,17 @@ export function createAttention(): Attention {
   };
 }
 
-/** What is another one each time somebody looks: every figure, and what only counts up. */
+/** Report fields that change on every poll: timestamps, metrics and counters. */
 const measured: ReadonlySet<string> = new Set([
   ...['at', 'ageMs', 'uptimeMs', 'unwrittenMs'],
   ...figureKinds.flatMap((kind) => figures[kind].map(({ field }) => field)),
   ...Object.values<System>(systems).flatMap(({ counters = [] }) => counters),
 ]);
 
-/** A report without what is measured: two of which that are equal have nothing new to show before the usual time. */
+/** Serializes a report without its volatile fields. If two reports give the same string, no early update is needed. */
 export const shapeOf = (report: Report): string =>
   JSON.stringify(report, (key, value: unknown) => (measured.has(key) ? undefined : value));
 
-/** What is told by itself, and may be the beginning of more. */
+/** Whether a pushed event may be the start of an incident. */
 export const isAlarming = ({ mark, level }: Told): boolean =>
   mark !== undefined || level === 'bad' || level === 'warning';

@@ -6,8 +6,8 @@ import { labelOf } from '../stack/container-rules.ts';
 import type { createEngineTimes } from './engine-times.ts';
 
 /**
- * Who has done that, as far as we know: a drill or an action of ours (`drill patroni-leader-kill`). To a container; null:
- * asked it of a system. `at`: when, epoch ms.
+ * Returns the paws-top drill or action that caused a change (e.g. `drill patroni-leader-kill`), or null if unknown.
+ * `container` is null for a request made to a system rather than a container. `at` is the time in epoch ms.
  */
 export type WhoDid = (container: { readonly id: string; readonly action: string } | null, at: number) => string | null;
 
@@ -18,10 +18,10 @@ type Known = {
   readonly log: () => readonly StackEvent[];
 };
 
-/** When something was, and who did it, where neither what is seen nor the system that was asked says so. */
+/** Adds the time and the initiator to events, where neither the observed state nor the system itself provides them. */
 export function createAttribution({ whoDid, times, containers, log }: Known) {
   return {
-    /** The engine knows better than our clock when it was, and we may know who. */
+    /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
     dated(event: Told, events: readonly EngineEvent[]): Told {
       if (event.source !== 'docker') return event;
       const found = events.findLast(({ name }) => {
@@ -33,7 +33,7 @@ export function createAttribution({ whoDid, times, containers, log }: Known) {
       const by = whoDid({ id: found.containerId, action: found.action }, at);
       return { ...event, at, by: by ?? (event.mark === 'cause' ? announcedBy(log(), event.subject, at) : null) };
     },
-    /** A system that was asked for something does not say by whom. */
+    /** Adds the initiator to an event about a request to a system, since the system does not report it. */
     asked(event: Told): Told {
       if (event.mark !== 'cause' || (event.by ?? null) !== null) return event;
       return { ...event, by: whoDid(null, event.at) };

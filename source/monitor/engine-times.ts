@@ -1,16 +1,16 @@
 import type { EngineEvent } from '../engine/types.ts';
 
-/** Signals that end a process unless it says otherwise: INT, QUIT, ABRT, KILL, TERM (signal(7)). */
+/** Signals that terminate a process unless it handles them: INT, QUIT, ABRT, KILL, TERM (signal(7)). */
 const ending: ReadonlySet<string> = new Set(['2', '3', '6', '9', '15']);
 const ends: ReadonlySet<string> = new Set(['kill', 'die', 'stop', 'oom']);
-/** A container that was told to stop and has not by then goes on, ms. */
+/** A container that has not exited this long after a signal is assumed to have survived it. */
 const longestMs = 60_000;
-/** What comes with an end is told with it; later the container may run again, though nobody heard it start, ms. */
+/** Events that accompany an exit arrive within this time. Later, the container may have restarted unnoticed. */
 const withEndMs = 10_000;
 
 /**
- * When what ends began: the engine tells of the signal at once, and of the end when the process is gone, which takes 0.1 s
- * for a kill and as long as it likes for a stop. By the engine's clock, epoch ms.
+ * Tracks when a container's shutdown began, in epoch ms by the engine's clock. The engine reports the signal at once
+ * but the exit only when the process is gone, which takes 0.1 s for a kill and arbitrarily long for a stop.
  */
 export function createEngineTimes() {
   const told = new Map<string, number>();
@@ -29,10 +29,10 @@ export function createEngineTimes() {
         if (before === undefined || at - before > longestMs) told.set(containerId, at);
       }
     },
-    /** It has just ended, and nobody has started it since, whatever was last seen of it. */
+    /** Whether the container has just exited and not been started since, regardless of its last inspected state. */
     hasEnded: ({ containerId, at }: EngineEvent): boolean =>
       at - (over.get(containerId) ?? Number.NEGATIVE_INFINITY) <= withEndMs,
-    /** When what this event tells of began. */
+    /** Returns when the shutdown that this event belongs to began, or the event's own time. */
     began({ containerId, action, at }: EngineEvent): number {
       const since = ends.has(action) ? told.get(containerId) : undefined;
       return since !== undefined && since <= at && at - since <= longestMs ? since : at;

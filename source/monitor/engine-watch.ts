@@ -3,16 +3,16 @@ import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
 import type { EngineView } from '../stack/snapshot.ts';
 import { endBy, told } from './told.ts';
 
-/** What the engine says exists, kept true by its event stream. */
+/** The engine's containers, kept up to date from its event stream. */
 export type EngineWatch = {
   readonly engine: Engine | null;
   readonly view: EngineView;
   readonly details: readonly ContainerDetails[];
-  /** Inspects again what could not be inspected when it changed. */
+  /** Retries the inspection of containers that could not be inspected when they changed. */
   resync(): Promise<void>;
-  /** What is asked through the engine fails: whether the engine itself answers is looked at now. */
+  /** Pings the engine immediately. Call it when requests that go through the engine fail. */
   doubt(): void;
-  /** Resolves after the first complete list, or the first failure to get one. */
+  /** Resolves after the first complete container listing, or the first failure to get one. */
   readonly first: Promise<void>;
   stop(): void;
 };
@@ -21,15 +21,15 @@ export type EngineWatchOptions = {
   readonly connect: () => Promise<Engine>;
   readonly now: () => number;
   /**
-   * Called when something may have changed, with the events that led to it: first as they tell it, then as inspected.
-   * No events after a full resync or a loss.
+   * Called with the events behind a possible change: first when they are applied optimistically, then after the
+   * containers are inspected. The list is empty after a full resync or a lost connection.
    */
   readonly changed: (events: readonly EngineEvent[]) => void;
-  /** Called with each event as it comes, before anything is looked at. Like all of them it is dated by our clock. */
+  /** Called with each event on arrival, before any inspection. All event times are converted to the local clock. */
   readonly heard?: (event: EngineEvent) => void;
 };
 
-const settleMs = 5; // a kill is several events within a millisecond
+const settleMs = 5; // a kill produces several events within a millisecond
 const retryMs = [250, 500, 1_000, 2_000];
 const heartbeatMs = 5_000;
 
@@ -37,9 +37,9 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
   const stopping = new AbortController();
   const firstDone = Promise.withResolvers<void>();
   const known = new Map<string, ContainerDetails>();
-  /** The newest question about each container that has not been answered yet. */
+  /** A ticket for the latest unanswered inspect request of each container. */
   const newest = new Map<string, symbol>();
-  /** Killed, and not told to be gone yet: asked now, the engine would call them running. */
+  /** Containers that were killed but have no exit event yet. Inspecting them now would report them as running. */
   const dying = new Set<string>();
   let engine: Engine | null = null;
   let details: readonly ContainerDetails[] = [];
@@ -72,8 +72,8 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
   }
 
   /**
-   * Lives as long as the event stream does. The list is taken after the stream stands, so nothing falls in between; what
-   * changes while it is made may be newer than it, and is inspected once more.
+   * Runs until the event stream ends. Containers are listed after the stream is open, so that no change is missed. A
+   * container that changes during the listing may be stale in it and is inspected again.
    */
   async function session(current: Engine): Promise<void> {
     newest.clear();
@@ -83,16 +83,16 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     const opened = Promise.withResolvers<void>();
     const touched = collect(current, signal);
     const skew = current.skew();
-    skew.catch(() => {}); // told below
+    skew.catch(() => {}); // reported where it is awaited below
     const lost = Promise.withResolvers<never>();
-    lost.promise.catch(() => {}); // told by the race
+    lost.promise.catch(() => {}); // reported by the race below
     doubted = oneAtATime(() => current.ping().catch(lost.reject));
     let openings = 0;
     const open = (): void => (openings++ === 0 ? opened.resolve() : void catchUp(current).catch(lost.reject));
     const stream = (async () => {
       for await (const event of current.events(signal, open)) {
         const at = event.at - (await skew).ms;
-        // Of a network the engine tells only which container, and what it has told of those is as old as the list.
+        // A network event has only the container's ID, so take the name from the known containers.
         touched({ ...event, at, name: event.name || known.get(event.containerId)?.container.name || '' });
       }
       throw new Error('the event stream of the engine ended');
@@ -110,18 +110,18 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     } finally {
       doubted = () => {};
       ended.abort();
-      stream.catch(() => {}); // its end has been told by the race
+      stream.catch(() => {}); // the race above has already reported the error
     }
   }
 
-  /** Events may have been missed, as while one of several hosts was away. */
+  /** Inspects all containers again because events may have been missed, e.g. while one of several hosts was down. */
   async function catchUp(current: Engine): Promise<void> {
     if (view.state === 'connected') publish([]);
     for (const { container } of [...(await current.list()), ...known.values()]) ticketFor(container.id);
     await resync();
   }
 
-  /** Gathers events for a moment, then inspects each container they touched once. */
+  /** Batches events briefly, then inspects each affected container once. */
   function collect(current: Engine, signal: AbortSignal): (event: EngineEvent) => void {
     let pending: EngineEvent[] = [];
     let touched = new Set<string>();
@@ -154,7 +154,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     return after !== null;
   }
 
-  /** An answer that a newer event has overtaken is dropped; one that did not come is asked for again. */
+  /** Inspects a container. A response that a newer event has made stale is dropped; a failed request is retried later. */
   async function reinspect(current: Engine, id: string): Promise<void> {
     if (dying.has(id)) return;
     const ticket = ticketFor(id);
@@ -163,9 +163,9 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       if (newest.get(id) !== ticket) return;
       if (found === null) known.delete(id);
       else known.set(id, found);
-      if (view.state === 'connected') newest.delete(id); // else a list that is under way is yet to overwrite it
+      if (view.state === 'connected') newest.delete(id); // else a pending listing will overwrite it
     } catch {
-      // Busy, or going away: the end of the stream would say so, and the resync after it bring the truth.
+      // The engine is busy or shutting down. In the latter case the stream ends and a full resync follows.
     }
   }
 
@@ -189,8 +189,8 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       await current.ping();
       for (const [id, details] of known) if (mayChangeInSilence(details)) ticketFor(id);
       await resync();
-      dying.clear(); // who does not end is found alive the next time
-      publish([]); // what could not be read in a container, or was not written yet, is looked for again
+      dying.clear(); // a container that survived is inspected as running next time
+      publish([]); // retries files in containers that were unreadable or not written yet
     }
     throw new Error('stopped');
   }
@@ -217,8 +217,8 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
 }
 
 /**
- * Docker tells nothing of a restart that is given up (moby daemon/monitor.go: SetStopped), nor of checks that fail after a pause,
- * for the container was unhealthy in it already.
+ * Docker emits no event when it gives up on a restart (moby daemon/monitor.go: SetStopped), nor when health checks fail
+ * after a pause, because the container was already unhealthy while paused.
  */
 const mayChangeInSilence = ({ partial, container: { state, health } }: ContainerDetails): boolean =>
   partial === true || state === 'restarting' || state === 'removing' || (state === 'running' && health === 'starting');

@@ -3,21 +3,21 @@ import { type Incident, incidentsAfter } from '../stack/incidents.ts';
 import { recalled } from './recall.ts';
 import { unheard } from './unheard.ts';
 
-/** When what a source was last seen to say was asked for, epoch ms. */
+/** Returns when the latest state of a source was requested, in epoch ms. */
 export type Asked = (source: StackEvent['source']) => number;
 
-/** Bounded log of events; the arrays are replaced when something is added, so they can be compared by identity. */
+/** A bounded event log. The arrays are replaced on every change, so they can be compared by identity. */
 export type EventLog = {
   readonly events: readonly StackEvent[];
   readonly incidents: readonly Incident[];
   /**
-   * @param now epoch ms, when this was learnt
-   * @param asked left out: they come by themselves; else they were seen in answers that were asked for then
+   * @param now when the events were observed, in epoch ms
+   * @param asked for events derived from polling, when the responses were requested; omit it for pushed events
    */
   add(events: readonly Told[], now: number, asked?: Asked): void;
   /**
-   * Puts before all others what others remember of the time before, but for what has been told here; ids are below 0. Once.
-   * `incidentsAmong`: what is remembered of the incidents of these events.
+   * Prepends historical events from before monitoring began, with negative IDs, skipping any already logged. It takes
+   * effect only once. `incidentsAmong` returns the recorded incidents that belong to those events.
    */
   recall(events: readonly Told[], now: number, incidentsAmong?: IncidentsAmong): void;
 };
@@ -28,22 +28,22 @@ export function createEventLog(limit = 2_000): EventLog {
   let events: readonly StackEvent[] = [];
   let incidents: readonly Incident[] = [];
   let nextId = 1;
-  /** By topic the answer that was told last, and when it came if it came by itself. */
+  /** The last logged value per topic, and its arrival time if it was pushed. */
   const known = new Map<string, { readonly value: string | null; readonly pushedAt: number }>();
-  /** By topic what was seen in answers from before the last push: told when those from after it say so too. */
+  /** Deferred events per topic, from responses older than the last push. They are logged once newer responses agree. */
   const held = new Map<string, Told>();
 
   function learn({ topic, value }: Fact, pushedAt: number): void {
     known.set(topic, { value, pushedAt });
   }
 
-  /** Whether an answer may be from before what is known. A clock that was put back makes nothing old. */
+  /** Whether a polled event may predate the last pushed value. A clock that was set back makes no event stale. */
   function isOlder({ fact, source }: Told, now: number, asked: Asked): boolean {
     const pushedAt = fact == null ? Number.NEGATIVE_INFINITY : (known.get(fact.topic)?.pushedAt ?? 0);
     return pushedAt <= now && asked(source) < pushedAt;
   }
 
-  /** Those of before that hold by now; what is told anew of the same question takes their place. */
+  /** Removes and returns the deferred events that are now confirmed. A new event on the same topic replaces a deferred one. */
   function ripe(told: readonly Told[], now: number, asked: Asked): readonly Told[] {
     for (const { fact } of told) if (fact != null) held.delete(fact.topic);
     const due = [...held.values()].filter((event) => !isOlder(event, now, asked));
@@ -51,7 +51,7 @@ export function createEventLog(limit = 2_000): EventLog {
     return due;
   }
 
-  /** Whether nobody has told it yet. */
+  /** Whether the event has not been logged yet. Records its facts, or defers it if it may be stale. */
   function isNews(event: Told, now: number, asked: Asked | undefined): boolean {
     const { fact, implies = [], again = false } = event;
     const same = fact != null && known.get(fact.topic)?.value === fact.value;

@@ -7,7 +7,7 @@ import { type Reports, systems } from '../systems/systems.ts';
 type Rows = { readonly containers: ContainerRow } & {
   readonly [Kind in System]: Reports[Kind]['members'][number];
 };
-/** Whose figures they are. */
+/** The kind of row that a metric belongs to: containers, or the members of one system. */
 export type FigureKind = keyof Rows;
 type Figures = { readonly [Kind in FigureKind]: readonly FigureOf<Rows[Kind]>[] };
 
@@ -18,7 +18,7 @@ const containers: Figures['containers'] = [
   ofRow('sentBytesPerSecond', { key: 'sent', label: 'sent', unit: 'bytes/s', floor: 4_096 }),
 ];
 
-/** THE figures whose history is kept; history and graphs are derived from this list, in its order. */
+/** The single list of metrics whose history is kept. History and graphs are derived from it and follow its order. */
 export const figures = {
   containers,
   ...Object.fromEntries(Object.entries(systems).map(([name, system]) => [name, system.figures])),
@@ -26,10 +26,10 @@ export const figures = {
 
 export const figureKinds = Object.keys(figures) as readonly FigureKind[];
 
-/** Containers may have no name, and are then told apart by their ids. */
+/** Returns the key for a row's metrics: its name, or its ID for a container without a name. */
 export const figureOwner = (row: { readonly name: string; readonly id?: string }): string => row.name || (row.id ?? '');
 
-/** Every row of a report with what was read of each of its figures, in the order of the list. */
+/** Calls `visit` for each row of a report, with a function that reads the row's metrics by their index in the list. */
 export function readFigures(
   report: Report,
   visit: (kind: FigureKind, owner: string, read: (figure: number) => number | null) => void,
@@ -45,7 +45,7 @@ export function readFigures(
   for (const kind of figureKinds) if (kind !== 'containers') all(kind, membersIn(report, kind));
 }
 
-/** What a report has of one owner's figures, in the order of the list; nothing where it has no such row. */
+/** Returns one owner's metric values from a report, in list order. Empty if the report has no such row. */
 export function figuresIn(report: Report, of: FigureKind, owner: string): readonly (number | null)[] {
   let found: readonly (number | null)[] = [];
   readFigures(report, (kind, name, read) => {

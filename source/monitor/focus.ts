@@ -6,7 +6,7 @@ import type { Snapshot } from '../stack/snapshot.ts';
 import { bySystem } from '../systems/by-system.ts';
 import type { Members } from '../systems/systems.ts';
 
-/** Of several clusters only this one. Who asks for one that is not there is told which there are. */
+/** Restricts a snapshot to one cluster. An unknown name yields a usage problem that lists the existing clusters. */
 export function focusOn(cluster: string | null | undefined, taken: Snapshot): Snapshot {
   if (cluster == null || taken.stack === '') return taken;
   const only = onlyCluster(taken, cluster);
@@ -19,7 +19,7 @@ export function focusOn(cluster: string | null | undefined, taken: Snapshot): Sn
   return { ...taken, engine: { ...taken.engine, problem }, containers: [], ...bySystem<Members>(() => null) };
 }
 
-/** What tells by itself, and is written to, takes one cluster of a kind: of several the one that is meant, else none. */
+/** Event subscriptions and writes handle one cluster per system. Of several, this keeps only the selected one, or none. */
 export const ofOneCluster = (found: Discovered, cluster: string | null | undefined): Discovered => ({
   ...found,
   access: found.access.filter(({ member }) => member.cluster === undefined || member.cluster === cluster),

@@ -10,14 +10,14 @@ import { systems } from '../systems/systems.ts';
 import type { CutOff } from './members/cut-off.ts';
 
 export type HeartbeatOptions = {
-  /** Loaded when there is somebody to write to; null: only when a proof is asked for. */
+  /** Loads the heartbeat writer once there is a member to write to. null: write only when `prove` is called. */
   readonly open: (() => Promise<typeof openHeartbeat>) | null;
   readonly openProof: () => Promise<typeof prove>;
-  /** To every stack; else only to the one that comes with paws-top. */
+  /** If true, write to any stack; otherwise only to the shipped stack. */
   readonly everywhere: boolean;
 };
 
-/** Keeps the heartbeat at the members that there are. */
+/** Keeps the heartbeat writer pointed at the current members. */
 export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: Told) => void, cutOff: CutOff) {
   type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
@@ -39,13 +39,13 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
       if (options === null || closed) return;
       access = options.everywhere || found.shipped === true ? found.access : [];
     },
-    /** Of several clusters it beats in the first alone: what the next master has not would count as lost. */
+    /** With several clusters, writes only to the first: rows missing on another cluster's master would count as data loss. */
     beatIn(report: Report): void {
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
       const ways = access.filter((way) => isIn(way.member) && cutOff(way) === null);
       if (ways.length === written.length && ways.every((way, index) => way === written[index])) return;
-      // Writes that can't get there say nothing of the stack: it begins anew with those who are left.
+      // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
       if (written.some(cutOff)) opened?.follow([]);
       written = ways;
       if (ways.length > 0 && options.open !== null) opening ??= open(options.open);
@@ -55,7 +55,7 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
       const read = opened?.read() ?? proofs ?? {};
       return Object.keys(read).length === 0 ? {} : { heartbeat: read };
     },
-    /** One write to each of those who lead. */
+    /** Sends one test write to each leader. */
     async prove(report: Report | null): Promise<void> {
       const leads = ({ system, name }: Member): boolean => {
         const { leader, writes }: System = systems[system];

@@ -1,13 +1,13 @@
-/** How finely, and for how long: a slot for each second of ten minutes, ten seconds of two hours, minute of a day. */
+/** Resolution and retention: 1 s slots for ten minutes, 10 s slots for two hours, and 1 min slots for a day. */
 const tiers = [
-  // Some more than is shown, since what is shown ends with the last full five seconds.
+  // Slightly more than is displayed, because the display ends at the last complete five seconds.
   { seconds: 1, kept: 610 },
   { seconds: 10, kept: 720 },
   { seconds: 60, kept: 1_440 },
 ] as const;
 export type Tier = 0 | 1 | 2;
 
-/** One figure of one member: a ring for each tier, which grows as it fills, and what the second that is open has heard. */
+/** One metric of one member: a ring buffer per tier that grows as it fills, and the samples of the current second. */
 export type Line = { readonly rings: Float32Array[]; polled: number; sum: number; count: number };
 
 export const newLine = (): Line => ({ rings: tiers.map(() => nothing), polled: Number.NaN, sum: 0, count: 0 });
@@ -15,18 +15,18 @@ const nothing = new Float32Array(0);
 
 export const bytesOf = (line: Line): number => line.rings.reduce((sum, ring) => sum + ring.byteLength, 0);
 
-/** Put back by less, a clock is only being set right. */
+/** A clock that goes back by at most this many seconds is treated as a minor correction. */
 const patience = 5;
 
 /**
- * The grid of time that all lines share, in whole seconds, so that a line is nothing but its values; NaN where nothing was
- * read. Each enters every second, so none needs to know when it was written last.
+ * The time grid, in whole seconds, that all series share, so that a series stores only values (NaN for no data). Every
+ * series is written every second, so none needs to track when it was last written.
  */
 export function createGrid() {
-  /** The second that is open; null before the first poll. */
+  /** The current second; null before the first poll. */
   let open: number | null = null;
   let first = 0;
-  /** By tier the slot at which rings begin, and the oldest that is still in them. */
+  /** Per tier: the slot stored at ring index 0, and the oldest slot still retained. */
   let origins = [0, 0, 0];
   let oldest = [0, 0, 0];
 
@@ -52,11 +52,11 @@ export function createGrid() {
 
   const read = (line: Line, tier: Tier, slot: number): number => line.rings[tier]?.[indexOf(tier, slot)] ?? Number.NaN;
 
-  /** The mean of a finer tier's slots in one of a coarser tier. */
+  /** Writes the mean of the finer tier's slots into one slot of a coarser tier. */
   function close(line: Line, tier: 1 | 2, slot: number): void {
     const finer = tier === 1 ? 0 : 1;
     const size = tiers[tier].seconds / tiers[finer].seconds;
-    // Of a time before the clock was put back, which was closed then.
+    // This slot was already aggregated before the clock was set back.
     if ((slot + 1) * size <= (oldest[finer] ?? 0)) return;
     let sum = 0;
     let count = 0;
@@ -76,9 +76,9 @@ export function createGrid() {
     write(line, 0, second, value);
   }
 
-  /** From the second before to this one: what lies between stands for what was read now, or is a gap. */
+  /** Advances a series from `before` to `second`, filling the seconds in between with `between` (NaN for a gap). */
   function advance(line: Line, before: number, second: number, between: number): void {
-    // A long sleep is not gone through second by second; what was open in any tier is closed first.
+    // Skip over a long suspend instead of stepping through it, but first finish the open slot of each tier.
     const near = second - before <= tiers[0].kept ? second : Math.min(second, before + 60 - (before % 60));
     for (let at = before + 1; at <= near; at += 1) step(line, at, at === second ? line.polled : between);
     if (near < second) {
@@ -93,7 +93,7 @@ export function createGrid() {
     line.count = Number.isNaN(line.polled) ? 0 : 1;
   }
 
-  /** One more answer within a second: their mean. */
+  /** Adds another sample within the same second and stores the mean. */
   function add(line: Line, second: number): void {
     if (Number.isNaN(line.polled)) return;
     line.sum += line.polled;
@@ -101,7 +101,7 @@ export function createGrid() {
     write(line, 0, second, line.sum / line.count);
   }
 
-  /** Begins where a clock was put back to: what it calls the future has not happened. */
+  /** Starts the grid, or restarts it after the clock was set back, treating later slots as not yet written. */
   function begin(second: number): number {
     const starts = ([0, 1, 2] as const).map((tier) => slotOf(tier, second));
     if (open === null) [first, origins, oldest] = [second, starts, starts];
@@ -114,7 +114,7 @@ export function createGrid() {
       return open;
     },
 
-    /** Enters what was polled at that second of each line, and for up to `fill` seconds without a poll before it. */
+    /** Stores each series' polled value at second `at`, and backfills a gap of up to `fill` seconds before it. */
     enter(lines: Iterable<Line>, at: number, fill: number): void {
       const isBack = open !== null && at < open - patience;
       const before = open === null || isBack ? begin(at) : open;
@@ -130,7 +130,7 @@ export function createGrid() {
       );
     },
 
-    /** The value at a slot of a tier, or, where that is no longer kept, of the next coarser one; NaN: nothing was read. */
+    /** Returns a slot's value, falling back to a coarser tier if the slot is no longer retained. NaN: no data. */
     valueAt(line: Line, tier: Tier, slot: number): number {
       const { seconds } = tiers[tier];
       if (open === null || (slot + 1) * seconds <= first) return Number.NaN;

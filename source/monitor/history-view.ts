@@ -1,33 +1,33 @@
 import type { Graph, History, Span } from './types.ts';
 
-/** One point of a sparkline stands for this long; 60 are its five minutes. */
+/** The duration of one sparkline point; 60 points cover five minutes. */
 export const bucketMs = 5_000;
 const bucketSeconds = 5;
 const keptBuckets = 120;
 
 const stepOf = { '10m': 1, '2h': 10, '24h': 60 } as const satisfies Record<Span, number>;
 const pointsOf: Readonly<Record<Span, number>> = { '10m': 600, '2h': 720, '24h': 1_440 };
-/** What a slot of time can be long, in seconds. */
+/** The possible lengths of a time slot, in seconds. */
 export type Step = (typeof stepOf)[Span] | typeof bucketSeconds;
 
 type Points = readonly (number | null)[];
 const empty: Points = [];
-/** Made anew when somebody looks; more than a screen of graphs. */
+/** More graphs than fit on a screen. The cache is cleared at this size and refilled on demand. */
 const mostMade = 64;
 
-/** Where figures are had from. */
+/** The source of the metric series. */
 export type FigureSource<Line extends object> = {
-  /** The second that is open; null: nothing was read yet. */
+  /** Returns the current second, or null if no data has been recorded yet. */
   open(): number | null;
-  /** What is known of a figure, another object once that is no longer what it was; undefined: it was never read. */
+  /** Returns a metric's series, or undefined if it has no data. A different object invalidates the cached graphs. */
   lineOf(key: string): Line | undefined;
-  /** The mean of a slot, slots of so many seconds counted from 1970; NaN: nothing was read. */
+  /** Returns the mean of a slot, or NaN for no data. Slots are `step` seconds long and numbered from the epoch. */
   valueAt(line: Line, step: Step, slot: number): number;
 };
 
 /**
- * What is drawn of figures, as of any moment, epoch ms (null: now). It ends with the last full five seconds, so that the
- * screen changes every five seconds and not at every poll: bytes on a slow line.
+ * Builds the sparklines and graphs as of any time in epoch ms (null: now). They end at the last complete five seconds,
+ * so that the screen changes every five seconds rather than on every poll, which saves bandwidth on a slow connection.
  */
 export function historyFrom<Line extends object>(source: FigureSource<Line>): (at: number | null) => History {
   const sparks = new WeakMap<Line, { readonly end: number; readonly points: Points }>();
@@ -73,7 +73,7 @@ export function historyFrom<Line extends object>(source: FigureSource<Line>): (a
   return seenFrom;
 }
 
-/** Points of slots, from the first at which anything was read. */
+/** Returns the points for a range of slots, starting at the first slot that has data. */
 function pointsBetween(from: number, to: number, valueAt: (slot: number) => number): Points {
   const points: (number | null)[] = [];
   for (let slot = from; slot < to; slot += 1) {

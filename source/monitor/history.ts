@@ -8,22 +8,22 @@ const tierOf = { 1: 0, 10: 1, 60: 2 } as const;
 
 type Owner = { readonly lines: readonly Line[]; seen: number };
 
-/** Those who are gone are kept as long as they are in a graph, and so many at most: some stacks make containers by the minute. */
+/** Series of removed members are kept while a graph can show them, up to a limit: some stacks create containers constantly. */
 const keptSeconds = 86_400;
 const mostGone = 100;
 
-/** Where a key's line is: `tps:patroni1` is the first of Patroni's. */
+/** Maps a metric key to its kind and index; e.g. `tps` in `tps:patroni1` is Patroni's first metric. */
 const places: ReadonlyMap<string, { readonly kind: FigureKind; readonly index: number }> = new Map(
   figureKinds.flatMap((kind) => figures[kind].map(({ key }, index) => [key, { kind, index }] as const)),
 );
 
 /**
- * Bounded series of averages, in three tiers.
- * @param intervalMs how often it will be asked; a figure stands for the time since the one before it
+ * Creates a bounded history of metric averages, in three tiers of resolution.
+ * @param intervalMs the poll interval; a value covers the time since the previous poll
  */
 export function createHistory(intervalMs = 1_000): History & {
   record(report: Report, at: number): void;
-  /** What the series take in memory. */
+  /** Returns the memory used by the series. */
   bytes(): number;
 } {
   const grid = createGrid();
@@ -41,7 +41,7 @@ export function createHistory(intervalMs = 1_000): History & {
     for (const { lines } of owners.values()) yield* lines;
   }
 
-  /** The mean of five seconds, which no tier has. */
+  /** Computes the mean of a five-second bucket, a resolution that no tier stores. */
   function bucketAt(line: Line, bucket: number): number {
     let sum = 0;
     let count = 0;
@@ -54,7 +54,7 @@ export function createHistory(intervalMs = 1_000): History & {
     return sum / count;
   }
 
-  /** Those who were seen last go last. */
+  /** Drops the series of removed members, least recently seen first. */
   function forgetGone(second: number): void {
     const gone = [...owners].filter(([, { seen }]) => seen !== second).sort(([, a], [, b]) => b.seen - a.seen);
     for (const [index, [name, { seen }]] of gone.entries())

@@ -1,4 +1,4 @@
-/** Does something later, once, however often that is asked for meanwhile. */
+/** Schedules `run` after a delay. Further requests before it fires are coalesced into that one call. */
 export function later(run: () => void) {
   let timer: NodeJS.Timeout | null = null;
   const stop = (): void => {
@@ -14,7 +14,7 @@ export function later(run: () => void) {
     within(ms: number): void {
       timer ??= setTimeout(now, ms).unref();
     },
-    /** At once, where it was going to be done. */
+    /** Runs the callback immediately if it is scheduled. */
     now,
     stop,
   };

@@ -4,29 +4,29 @@ import type { Snapshot } from '../stack/snapshot.ts';
 import type { Past } from './types.ts';
 
 /**
- * When an event could be seen, epoch ms, by our clock whatever that of its source says: what was taken from then on shows what it
- * did. Of what was before the start, always.
+ * Returns when an event was observed, in epoch ms by the local clock; snapshots from then on show its effect. For an
+ * event from before monitoring began, returns the event's own time.
  */
 export function seenFrom({ id, at, seenAt }: StackEvent): number {
   return id < 0 ? at : seenAt;
 }
 
-/** The first moment that is kept from that one on, epoch ms: it shows what had happened by then, which the one before does not. */
+/** Returns the time of the first retained snapshot at or after `at`, the first to show what had happened by then. */
 export function shownFrom(at: number, past: Pick<Past, 'beside'>): number {
-  // Snapshots are taken at whole milliseconds.
+  // Snapshot times are whole milliseconds.
   return past.beside(Math.ceil(at) - 0.5, 1) ?? at;
 }
 
-/** So many rounds without a snapshot: nothing was seen then, since the machine slept or nobody looked. */
+/** This many poll intervals without a snapshot are a gap: the machine was suspended or no monitor was running. */
 const gapRounds = 3;
 
-/** Whether at that moment, epoch ms, nobody knew any more how the stack is that was seen last. */
+/** Whether the snapshot is too old to describe the stack at `moment` (epoch ms). */
 export const isGap = ({ at, intervalMs }: Snapshot, moment: number): boolean => moment - at > gapRounds * intervalMs;
 
-/** From here on a snapshot is not what was seen in that second. */
+/** A snapshot that is at least this much older than a given second does not represent that second. */
 const otherSecondMs = 1_500;
 
-/** Whole seconds, as long as each is kept; further back from one that is kept to the next. */
+/** Steps by whole seconds while every second is retained; in older history, steps between the retained snapshots. */
 function secondBeside(past: Steps['past'], at: number, by: 1 | -1): number | null {
   const whole = wholeSecondBeside(past.range, at, by);
   if (by === 1) {
@@ -44,15 +44,15 @@ function wholeSecondBeside(range: Past['range'], at: number, by: 1 | -1): number
   return isBeside(within, at, by) ? within : null;
 }
 
-/** What there is to step to. */
+/** The history that the user can step through. */
 export type Steps = {
   readonly past: Past;
-  /** In the order in which they were told. */
+  /** The events, in the order they were logged. */
   readonly events: readonly StackEvent[];
   readonly incidents: readonly Incident[];
 };
 
-/** The moment of the second, event or incident before (-1) or after (1) `at`, epoch ms; null: there is none. */
+/** Returns the time in epoch ms of the second, event or incident before (-1) or after (1) `at`; null if there is none. */
 export function momentBeside(
   { past, events, incidents }: Steps,
   at: number,

@@ -33,7 +33,7 @@ import { createStranded } from './stranded.ts';
 import type { Monitor } from './types.ts';
 import { createUsageLog } from './usage-log.ts';
 
-/** Those who have answered by now make up the frame; a slow or hung member never holds it up. */
+/** A poll round publishes the responses received within this time; a slow or hung member never delays it. */
 const roundMs = 250;
 const lateMs = 100;
 
@@ -70,14 +70,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
   let unhealed: readonly Unhealed[] = [];
   let wanted: ReadonlySet<string> | null = null;
   let previous: Known | null = null;
-  /** What was published last, without its figures. */
+  /** The fingerprint of the last published report, which excludes its metrics. */
   let shape = '';
-  /** Late answers come in a bunch, when the machine was busy: one frame for all of them. */
+  /** Late responses arrive in bursts when the machine is busy, so publish them together. */
   const late = later(() => publish([]));
   const again = later(() => resurvey([]));
   let stopAges = () => {};
   let started = false;
-  /** Everybody was asked once: from now on a difference is an event. */
+  /** True once every member has been polled. From then on, each state change is logged as an event. */
   let settled = false;
   let surveyed = Promise.resolve();
   let surveyedShape: string | undefined;
@@ -85,7 +85,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   let watch: ReturnType<typeof watchEngine> | null = null;
   let containers: ReadonlyMap<string, Container> = new Map();
 
-  /** One after the other, so that an older survey never overwrites a newer one; how containers are known to be waits for none. */
+  /** Runs discovery. Runs are serialized so an older one never overwrites a newer one; container states apply at once. */
   function resurvey(events: readonly EngineEvent[]): void {
     const { details = [], view } = watch ?? {};
     const seen = view?.state === 'connected' && discovered !== null ? withStates(discovered, details) : discovered;
@@ -112,7 +112,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
         hosts,
         surveyProblem && toProblem(surveyProblem),
       ]);
-      if (shape === surveyedShape) return; // other people's containers come and go
+      if (shape === surveyedShape) return; // only unrelated containers changed
       surveyedShape = shape;
       if (events.some(({ name }) => containers.has(name))) wake();
       publish(events);
@@ -125,7 +125,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     containers = new Map(found.topology.containers.map((container) => [container.name, container]));
   }
 
-  /** What it was made of may be older than what is known of the containers by now. */
+  /** Applies a discovery result, merged with the current container states, which may be newer. */
   function take(found: Discovered): void {
     know(withStates(remember(discovered, found), watch?.details ?? []));
     const { topology, access } = discovered ?? found;
@@ -160,9 +160,9 @@ export function createMonitor(options: MonitorOptions): Monitor {
     };
   }
 
-  /** `quick`: not before the usual time, so only what is more than another figure. */
+  /** Publishes the current state. `quick` marks an extra fast poll, which is published only if more than metrics changed. */
   function publish(events: readonly EngineEvent[], quick = false): void {
-    if (watch === null) return; // stopped
+    if (watch === null) return; // already stopped
     const at = now();
     const taken = focusOn(options.cluster, snapshot(at));
     const report = assess(taken);
@@ -188,14 +188,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
     store.publish({ snapshot: taken, report, events: log.events, incidents: log.incidents, history });
   }
 
-  /** A member that falls silent is told so when its time is over, not at the next round. */
+  /** Schedules an update for the moment a silent member times out, instead of waiting for the next poll. */
   function watchAges(at: number): void {
     stopAges();
     const change = started ? members.nextChange(at, intervalMs * patience()) : null;
     stopAges = change === null ? () => {} : countdown(change - at, () => publish([]));
   }
 
-  /** Asks everybody once, and publishes when all have answered or the round's time is over. */
+  /** Polls every member once, and publishes when all have responded or the round times out. */
   async function round(quick = false): Promise<void> {
     const engine = quick ? null : watch?.engine;
     let over = false;
@@ -206,7 +206,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     );
     const sampled =
       engine && watch?.view.state === 'connected'
-        ? usage.sample(engine, ofStack(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch tells of a lost engine
+        ? usage.sample(engine, ofStack(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch reports engine loss
         : null;
     const stack = discovered?.topology.stack;
     if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
@@ -219,12 +219,12 @@ export function createMonitor(options: MonitorOptions): Monitor {
     publish([]);
   }
 
-  /** Two deaths in one breath are two, although what is looked at between them shows one. */
+  /** Logs every container event on arrival; inspecting alone would merge two quick exits into one. */
   function heard(event: EngineEvent): void {
     times.note([event]);
     const container = containers.get(event.name);
     if (container === undefined || !settled) return;
-    // What has ended is taken off its network too.
+    // Ignore the network disconnect that accompanies a container's exit.
     if (event.action.startsWith('network-') && times.hasEnded(event)) return;
     const moment = containerMoment(container, event);
     if (moment !== null) log.add([dated({ ...moment, at: event.at }, [event])], now());
@@ -234,7 +234,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     return (watch?.details ?? []).filter(({ container }) => containers.has(container.name));
   }
 
-  /** From now on it matters when something happens. */
+  /** Switches to fast polling, so that the next changes are timed accurately. */
   function wake(elected = false): void {
     rhythm.wake(elected);
     pushes.attend();

@@ -3,15 +3,15 @@ import type { Access } from '../engine/types.ts';
 import type { Keeper, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-/** The systems' own watches, kept open at whatever members there are. Nothing is told after `close`. */
+/** Keeps each system's event subscriptions open on the current members. No events are emitted after `close`. */
 export type Pushing = {
   follow(access: readonly Access[]): void;
-  /** Something may have happened in those who push nothing of themselves. */
+  /** Prompts the systems that do not push their own changes to check for any now. */
   attend(): void;
   close(): void;
 };
 
-/** Opens them, each when the first member of its system is there. */
+/** Opens each system's subscriptions when its first member is discovered. */
 export function openPushes(tell: (push: Push) => void): Pushing {
   let closed = false;
   let access: readonly Access[] = [];

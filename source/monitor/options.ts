@@ -7,24 +7,24 @@ import type { OpenPushes } from './pushes.ts';
 
 export type MonitorOptions = {
   readonly connect: () => Promise<Engine>;
-  /** Finds the stack and the ways to its members among what the engine knows; `stack` is the one watched so far. */
+  /** Discovers the stack and its members' endpoints among the engine's containers. `stack` is the one monitored so far. */
   readonly survey: (engine: Engine, details: readonly ContainerDetails[], stack: string | null) => Promise<Discovered>;
   readonly openProbe: OpenProbe;
-  /** The only one to watch of several; left out: all. */
+  /** The one cluster to monitor when there are several. Default: all. */
   readonly cluster?: string | null;
-  /** Opens the systems' own watches; left out: nothing is pushed but the engine's events. */
+  /** Opens the systems' event subscriptions. If omitted, only engine events are pushed. */
   readonly openPushes?: OpenPushes;
-  /** Writes of our own, which prove that a client can write; left out: none. */
+  /** Enables heartbeat writes, which verify that a client can write. Default: no writes. */
   readonly heartbeat?: HeartbeatOptions | null;
-  /** Whether figures become series; left out: yes. One report needs none. */
+  /** Whether to keep a history of metrics. Default: true. A one-off report does not need it. */
   readonly keepsFigures?: boolean;
-  /** Whether to keep what was seen; left out: no. */
+  /** Whether to keep past snapshots. Default: false. */
   readonly keepsPast?: boolean;
-  /** What the fault journal still holds for a stack; left out: the journal is not read. Never rejects. */
+  /** Reads a stack's unhealed faults from the fault journal. Never rejects. If omitted, the journal is not read. */
   readonly readUnhealed?: (stack: string, engine: string) => Promise<readonly Unhealed[]>;
   readonly whoDid?: WhoDid;
   readonly intervalMs: number;
-  /** How long one call to a member may take. */
+  /** The timeout for one request to a member. */
   readonly deadlineMs: number;
   readonly now: () => number;
 };

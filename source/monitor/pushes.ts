@@ -3,10 +3,10 @@ import type { Push } from '../base/push.ts';
 import type { Access } from '../engine/types.ts';
 import type { openPushes } from './open-pushes.ts';
 
-/** Opens the systems' own watches, loaded when there is somebody to watch. */
+/** Loads the code that opens the systems' event subscriptions. Called once there is a member to watch. */
 export type OpenPushes = () => Promise<typeof openPushes>;
 
-/** Keeps the systems' own watches open at whoever is there now, and turns what they push into events. */
+/** Keeps the systems' event subscriptions open on the current members, and converts pushed messages to events. */
 export function createPushes(
   open: OpenPushes | null,
   tell: (events: readonly Told[]) => void,
@@ -17,7 +17,7 @@ export function createPushes(
   let pending: Told[] = [];
   let closed = false;
 
-  /** What is told at once, as after a watch was dead, is one batch: its order says what was told already. */
+  /** Batches messages that arrive together, e.g. after a reconnect, because their order reveals which are already logged. */
   function take(push: Push): void {
     const event = eventOf(push, now() - performance.now());
     if (event === null || closed) return;
@@ -36,7 +36,7 @@ export function createPushes(
       pushing ??= open().then((openPushes) => openPushes(take));
       void pushing.then((opened) => !closed && opened.follow(access));
     },
-    /** Something may have happened in etcd, which pushes nothing of itself. */
+    /** Prompts a check for changes in etcd, which does not push its own state. */
     attend(): void {
       void pushing?.then((opened) => opened.attend());
     },
@@ -47,7 +47,7 @@ export function createPushes(
   };
 }
 
-/** @param skew what to add to a monotonic time to have it in epoch ms */
+/** @param skew the offset to add to a monotonic time to get epoch ms */
 function eventOf({ event, at, lateSince }: Push, skew: number): Told | null {
   if (event === null) return null;
   const late = lateSince === undefined ? {} : { lateSince: lateSince + skew };

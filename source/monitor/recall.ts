@@ -1,11 +1,11 @@
 import type { StackEvent, Told } from '../base/events.ts';
 
-/** A poll is late by a few rounds, and Patroni writes its history once the new leader stands; the engine's times are the same for all. */
+/** Duplicate windows. Polling can lag and Patroni writes its history only after a promotion; engine times are exact. */
 const [factWithinMs, textWithinMs] = [30_000, 1_000];
 
 /**
- * What others remember of the time before, oldest first and with ids below 0: but for what is among the `events` seen here, and
- * of many the newest `room`. `now`: epoch ms, when it was learnt.
+ * Prepares historical events from before monitoring began: oldest first, with negative IDs, without those already in
+ * `events`, and limited to the newest `room`. `now` is when they were loaded, in epoch ms.
  */
 export function recalled(
   told: readonly Told[],
@@ -17,7 +17,7 @@ export function recalled(
   return kept.map((event, index) => ({ by: null, fact: null, seenAt: now, ...event, id: index - kept.length }));
 }
 
-/** Whether a memory is of what was seen here too. */
+/** Whether a historical event duplicates an event that this monitor observed. */
 function tellsTheSame(memory: Told, own: StackEvent): boolean {
   if (memory.source !== own.source) return false;
   const apartMs = Math.abs(memory.at - own.at);

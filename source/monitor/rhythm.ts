@@ -1,12 +1,13 @@
 import type { Report } from '../stack/report.ts';
 import { createAttention } from './attention.ts';
 
-/** Timers fire a little before or after their time, ms. */
+/** Tolerance for timers that fire slightly early or late. */
 const slackMs = 50;
 
 /**
- * Rounds at the usual interval, and closer ones in between while it matters. `quick`: one of those, for what happens and not
- * for figures. By the clock that nobody sets: a wall clock put back must not stop the polling.
+ * Schedules polls at the normal interval, plus extra ones while fast polling is active. `quick` marks an extra poll,
+ * which looks for state changes rather than metrics. Uses the monotonic clock, so setting the clock back cannot stall
+ * it.
  */
 export function createRhythm(intervalMs: number, round: (quick: boolean) => void) {
   const attention = createAttention();
@@ -29,7 +30,7 @@ export function createRhythm(intervalMs: number, round: (quick: boolean) => void
     timer = setTimeout(tick, Math.max(0, dueAt - performance.now()));
   }
 
-  /** Brings the next round forward where it is too far away. */
+  /** Reschedules the next poll if it should now happen sooner. */
   function hurry(): void {
     const soon = performance.now() + waitMs();
     if (timer === null || soon >= dueAt) return;
@@ -43,12 +44,12 @@ export function createRhythm(intervalMs: number, round: (quick: boolean) => void
       dueAt = performance.now();
       tick();
     },
-    /** From now on it matters when something happens. */
+    /** Starts fast polling. */
     wake(elected = false): void {
       attention.wake(performance.now(), elected);
       hurry();
     },
-    /** What is seen now: where a verdict has changed, it matters too. */
+    /** Processes the latest report. Starts fast polling if a verdict has changed. */
     look(report: Report): void {
       attention.look(report, performance.now());
       hurry();

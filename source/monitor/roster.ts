@@ -2,11 +2,11 @@ import { isIP } from 'node:net';
 import { type Container, type Member, serviceAt } from '../base/topology.ts';
 import type { ContainerDetails, Discovered } from '../engine/types.ts';
 
-/** What is there now, with what is still true of what was. */
+/** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
 export const remember = (before: Discovered | null, found: Discovered): Discovered =>
   before === null ? found : withAddresses(before, withMissing(before, found));
 
-/** The same with how containers are by now; the same object where nothing has changed. Who they are takes a survey. */
+/** Updates the container states without a new discovery. Returns the same object if nothing has changed. */
 export function withStates(known: Discovered, details: readonly ContainerDetails[]): Discovered {
   const now = new Map(details.map(({ container }) => [container.id, container]));
   let changed = false;
@@ -20,8 +20,8 @@ export function withStates(known: Discovered, details: readonly ContainerDetails
 }
 
 /**
- * Docker takes the address from a container that has stopped, while its Sentinels go on speaking of it by that: a member
- * keeps what it had until another one has it.
+ * Docker releases a stopped container's IP address, but the Sentinels still refer to it by that address. A member
+ * therefore keeps its old addresses until another member takes them.
  */
 function withAddresses(before: Discovered, { topology, access }: Discovered): Discovered {
   const had = new Map(before.topology.members.map((member) => [nameOf(member), member]));
@@ -32,7 +32,7 @@ function withAddresses(before: Discovered, { topology, access }: Discovered): Di
   const keep = (member: Member): Member => {
     const was = had.get(nameOf(member));
     const kept = (was?.aliases ?? []).filter((alias) => isIP(alias) && !taken.has(`${member.system}:${alias}`));
-    // Of which cluster it is stood in its configuration, which has gone with the container.
+    // The member's cluster came from its configuration, which was removed with the container.
     const whole = missing.has(member.container) ? { ...was, ...member } : member;
     return { ...whole, aliases: [...member.aliases, ...kept] };
   };
@@ -43,8 +43,8 @@ function withAddresses(before: Discovered, { topology, access }: Discovered): Di
 }
 
 /**
- * A member that disappears is missing, not gone: what was there before and is not now stays on the list without a
- * container. Where the compose file says who belongs to the active profile, it is right and nothing is added.
+ * Keeps members whose container has disappeared in the list, marked as missing. This is skipped if a Compose profile is
+ * known, because the compose file then defines the members.
  */
 function withMissing(before: Discovered, found: Discovered): Discovered {
   if (found.topology.profile !== null) return found;
@@ -75,7 +75,7 @@ const withoutAddresses = (member: Member): Member => ({
 
 const nameOf = ({ system, name }: Member): string => `${system}:${name}`;
 
-/** A recreated container has another id, and under Compose sometimes another name: the service is what stays. */
+/** Identifies a container by its service, because a recreated one has a new ID and, under Compose, sometimes a new name. */
 function identity(container: Container): string {
   return serviceAt(container) ?? container.name;
 }

@@ -1,6 +1,6 @@
 import type { View } from './types.ts';
 
-/** Holds the latest value and tells listeners that there is a newer one; null: there is none. */
+/** Holds the latest value, or null if there is none, and notifies listeners when a new one is published. */
 export function createStore<T = View>() {
   const listeners = new Set<() => void>();
   let current: T | null = null;

@@ -18,22 +18,22 @@ import type { createSightings } from './clients/sightings.ts';
 import type { watchEngine } from './engine-watch.ts';
 import { later } from './later.ts';
 
-/** So long a client may take to find the new leader: a connect_timeout of 2 s on the old one, and a little. */
+/** Time allowed for a client to find the new leader: a connect_timeout of 2 s on the old one, plus a margin. */
 const graceMs = 2_100;
-/** Who only tries one member after the other is at none for so long. */
+/** A client that merely tries each member in turn stays connected to none of them for this long. */
 const passingMs = 1_000;
-/** How often it is looked at: in the first minute where that is cheap, and else. */
+/** Sampling intervals: `quickMs` during the first minute if sampling is cheap, otherwise `againMs`. */
 const quickMs = 1_000;
 const quickForMs = 60_000;
 const fewContainers = 40;
 const againMs = 2_000;
-/** Who has not found it by then is told of until he has; nobody new is looked for. */
+/** After this time, known stranded clients are still reported until they recover, but no new ones are searched for. */
 const longestMs = 300_000;
 /** A pool may drop its connection after each error, so a stranded client is often seen without one. */
 const awayMs = 30_000;
 
 type EngineWatch = ReturnType<typeof watchEngine>;
-/** What is seen, and the engine behind it, as far as there are any. */
+/** Returns the current state and the engine connection, as far as they are available. */
 type Look = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'view'>> & {
   readonly snapshot: Snapshot | undefined;
   readonly discovered: Discovered | null;
@@ -43,17 +43,17 @@ type Holding = ReturnType<typeof createHolding>;
 
 const isAbout = ({ system, from }: Moved, one: Stranded): boolean => one.system === system && one.member === from;
 
-/** Programs of this machine are named with their pid (clients/programs.ts), and are found only on Linux. */
+/** Local programs have their pid in their name (clients/programs.ts) and are found only on Linux. */
 function hasExited(client: string): boolean {
   const pid = / \(pid (\d+)\)$/.exec(client)?.[1];
   return pid !== undefined && !existsSync(`/proc/${pid}`);
 }
 
-/** Looks for stranded clients after a change of leader, and at no other time. */
+/** Detects stranded clients, which stay connected to a former leader. It samples only after a leader change. */
 export function createStranded(look: Look, tell: (told: Told) => void) {
-  /** By cluster, with the ways of the last time that it took writes. */
+  /** Each cluster's leader, with the endpoints from the last time that the cluster accepted writes. */
   const leaders = new Map<string, { readonly name: string; readonly ways: readonly Access[] }>();
-  /** Who takes writes at this moment: while nobody does, a client is right to try the others. */
+  /** The leaders that accept writes right now. While there is none, a client is right to try the other members. */
   const leading = new Set<string>();
   let moved: readonly Move[] = [];
   let held: readonly Stranded[] = [];
@@ -61,7 +61,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
   /** When each stranded client was last seen at its former leader. */
   const lastSeen = new Map<string, number>();
   let sightings: ReturnType<typeof createSightings> | null = null;
-  /** The short pause before the next sample while a client that connects only briefly is about to be confirmed or given up. */
+  /** The short delay before the next sample while a briefly connecting client is about to be confirmed or dismissed. */
   let rapidMs: number | null = null;
   let askedAt = -Infinity;
   let holding: Holding | null = null;
@@ -100,9 +100,9 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
       .then(async () => {
         holding ??= (await import('./clients/holding.ts')).createHolding();
         const { engine, details = [], view, snapshot, discovered } = look();
-        if (view === undefined) return; // stopped
+        if (view === undefined) return; // the monitor has stopped
         rapidMs = null;
-        // Without the engine nothing is known, and what was known stays.
+        // Sampling needs the engine; without it, keep the previous result.
         if (engine != null && snapshot !== undefined && view.state === 'connected') {
           await work(holding, { engine, snapshot, details, access: discovered?.access ?? [] });
         }
@@ -127,7 +127,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
     const present = found.filter((one) => heldAs(one) || isSure(one)).map((one) => ({ ...heldAs(one), ...one }));
     for (const one of present) lastSeen.set(strandedKey(one), now);
     const absentMs = (one: Stranded): number => now - (lastSeen.get(strandedKey(one)) ?? now);
-    // Without a connection it stays stranded, until it is seen at the leader, has exited or has stayed away.
+    // A disconnected client stays stranded until it is seen at the leader, exits, or is absent for `awayMs`.
     const absent = held.flatMap((one) => {
       const leader = moved.find((move) => isAbout(move, one))?.to;
       if (leader === undefined || heldAs(one, present)) return [];
@@ -137,11 +137,11 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
     const isUndecided =
       absent.some((one) => absentMs(one) >= awayMs - burstMs) || sightings.unconfirmed().some((one) => !heldAs(one));
     if (isUndecided) rapidMs = burstPauseMs();
-    // In a stable order, or the reason that names them would change with every sample.
+    // Sort the clients, so that the reason that lists them does not change with every sample.
     hold([...present, ...absent].sort((a, b) => strandedKey(a).localeCompare(strandedKey(b))));
     moved = moved.filter((move) => now - move.at < longestMs || held.some((one) => isAbout(move, one)));
     if (held.length === 0 || now - askedAt < againMs) return;
-    // Beside the next looks: a member or its log may take seconds.
+    // Check for writes concurrently with the next samples, because a member or its log may take seconds to respond.
     askedAt = Infinity;
     by.withWrites(held, ground).then((asked) => {
       askedAt = performance.now();
@@ -149,7 +149,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
     }, failed);
   }
 
-  /** Of a change before we watched any other member may be the former leader: who holds on to one is named with a cause. */
+  /** Handles a leader change from before monitoring began. Any member may be the former leader, so evidence is required. */
   async function recall(maybe: readonly Move[], by: Holding, ground: Ground): Promise<void> {
     const first = await by.withWrites(await by.stranded(maybe, ground), ground);
     const causes = await Promise.all(first.map((one) => one.writes ?? by.hasLed(one, ground)));
@@ -162,7 +162,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
   }
 
   return {
-    /** Notices who takes the writes of each cluster now. */
+    /** Tracks which member of each cluster accepts writes, and starts sampling when that changes. */
     follow(report: Report, snapshot: Snapshot): void {
       const ways = look().discovered?.access ?? [];
       leading.clear();
@@ -182,7 +182,7 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
             if (maybe.length > 0) inTurn((by, ground) => recall(maybe, by, ground));
             continue;
           }
-          // Who has missed the change before this one is no better off, unless it is his member that leads again.
+          // A client that missed the previous change is still stranded, unless its member has become the leader again.
           moved = [...moved, { system, from: before.name, to, ways: before.ways, at: performance.now() }]
             .map((move) => (move.system === system && move.to === before.name ? { ...move, to } : move))
             .filter((move) => move.from !== move.to);
@@ -192,11 +192,11 @@ export function createStranded(look: Look, tell: (told: Told) => void) {
         }
       }
     },
-    /** Resolves when what is being looked at has been. */
+    /** Resolves when the sampling in progress has finished. */
     looked: (): Promise<void> => looked,
     read(): Pick<Snapshot, 'stranded' | 'clients'> {
       const { details = [], discovered } = look();
-      // What comes from a member or through a proxy is better known as it calls itself.
+      // Skip members and proxies: connections from them are better identified by the name that the client reports.
       const members = new Set(discovered?.topology.members.map(({ container }) => container));
       const clients = withReplicaNames(details)
         .filter(({ container }) => container.project === discovered?.topology.stack && !members.has(container.name))

@@ -5,19 +5,19 @@ import { momentBeside, seenFrom, shownFrom } from './moments.ts';
 import type { Past, Store, Travel, View } from './types.ts';
 
 /**
- * Travel through what the monitor has seen since its start. Now shows what `store` has; in the past the monitor goes on, and
- * nothing is told but steps. Past what was seen last comes now again.
+ * Navigates the history that the monitor has collected since it started. The live position shows `store`. At a past
+ * position the monitor keeps running, but listeners are notified only of moves. Stepping past the end returns to live.
  */
 export function createTravel({ store, past }: { readonly store: Store; readonly past: Past }): Travel {
   const listeners = new Set<() => void>();
-  /** What shows of the past; null: now. */
+  /** The past view being shown; null when live. */
   let there: { readonly at: number; readonly view: View } | null = null;
   let unsubscribe = (): void => {};
   const tell = (): void => {
     for (const listener of listeners) listener();
   };
 
-  /** Where nothing is kept any more, nothing moves. */
+  /** Moves to a past time. Does nothing if no snapshot is retained for it. */
   function go(to: number): void {
     const latest = store.get();
     if (latest === null || past.range === null) return;
@@ -64,7 +64,7 @@ export function createTravel({ store, past }: { readonly store: Store; readonly 
   };
 }
 
-/** The incidents as they were known when only these events were: those that still went on are not known to have ended. */
+/** Returns the incidents as they were known at `at`: those still ongoing then have no end yet. */
 function incidentsUntil(
   at: number,
   incidents: readonly Incident[],
@@ -74,6 +74,6 @@ function incidentsUntil(
   const over = ({ to }: Incident): boolean => to !== null && to <= at;
   if (begun.every(over)) return begun;
   const then = incidentsOf(events);
-  // One whose first events have fallen out of the log can't be told anew.
+  // An incident whose first events have been evicted from the log cannot be rebuilt.
   return begun.flatMap((incident) => (over(incident) ? incident : (then.find(({ id }) => id === incident.id) ?? [])));
 }

@@ -4,85 +4,85 @@ import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { IncidentsAmong } from './event-log.ts';
 
-/** What front ends see: one immutable value per poll or push. */
+/** The state that front ends display: one immutable value per poll or pushed event. */
 export type View = {
   readonly snapshot: Snapshot;
   readonly report: Report;
-  /** Newest last, bounded. The array is replaced when an event comes, else the same. */
+  /** A bounded list, newest last. The array is replaced only when an event is added. */
   readonly events: readonly StackEvent[];
-  /** Oldest first, bounded as the events are; the array is replaced when one of them changes. */
+  /** Oldest first and bounded like the events. The array is replaced when an incident changes. */
   readonly incidents: readonly Incident[];
   readonly history: History;
 };
 
-/** Bounded series of every figure, averages, oldest first; null where nothing was read. Key: `cpu:NAME`, `tps:NAME`, `ops:NAME` … */
+/** Bounded series of metric averages, oldest first; null means no data. Keys: `cpu:NAME`, `tps:NAME`, `ops:NAME` … */
 export type History = {
-  /** A point for each 5 s, for sparklines. The array is replaced when a point is added, so that what was drawn of it stays right. */
+  /** One point per 5 s, for sparklines. The array is replaced when a point is added, so it is safe to cache by identity. */
   series(key: string): readonly (number | null)[];
-  /** The last ten minutes by the second, two hours by ten seconds, or day by the minute; the array is replaced as above. */
+  /** Points per second for 10 minutes, per 10 s for 2 hours, or per minute for a day. Cacheable like `series`. */
   graph(key: string, span: Span): Graph;
-  /** The same as it was at that moment, epoch ms. */
+  /** Returns the history as it was at `at` (epoch ms). */
   until(at: number): History;
 };
 export type Span = '10m' | '2h' | '24h';
-/** `to`: epoch ms at which the last point ends. The first point is the first that was ever read, or the span's first. */
+/** `to` is the end of the last point, in epoch ms. The points start at the first data or at the start of the span. */
 export type Graph = { readonly stepMs: number; readonly to: number; readonly points: readonly (number | null)[] };
 
-/** What was seen, as far as it is kept: in memory, or in a recording. Times are epoch ms. */
+/** The retained snapshots, either in memory or in a recording. Times are epoch ms. */
 export type Past = {
-  /** The first and last moments that can be shown; null: none yet. */
+  /** The earliest and latest times that can be shown; null if there is no snapshot yet. */
   readonly range: { readonly from: number; readonly to: number } | null;
-  /** The snapshot in force then: the last one kept that was taken at or before; null before the first. */
+  /** Returns the last retained snapshot taken at or before `at`, or null if there is none. */
   snapshotAt(at: number): Snapshot | null;
-  /** When the snapshot before (-1) or after (1) that moment was taken, as far as one is kept. */
+  /** Returns the time of the retained snapshot before (-1) or after (1) `at`, or null if there is none. */
   beside(at: number, by: 1 | -1): number | null;
 };
 
-/** Where in time the screen stands, and how it gets elsewhere. Live, now is where the stack is; in a recording, where it plays. */
+/** The UI's position in time and the ways to move it. "Now" is the live state or, in a recording, the playback position. */
 export type Travel = {
-  /** What to show: the latest view, or the one of that moment. Told of moves too. */
+  /** The view to show: the latest one, or that of the selected time. Subscribers are also notified of moves. */
   readonly store: Store;
   position(): Position;
-  /** To the second, event or incident before or after what shows; stays there. Where there is none nothing moves. */
+  /** Moves to the previous or next second, event or incident and pauses there. Does nothing if there is none. */
   step(unit: 'second' | 'event' | 'incident', by: 1 | -1): void;
-  /** To what shows that which had happened by that moment, epoch ms; stays there. */
+  /** Moves to the first snapshot that shows what had happened by `at` (epoch ms) and pauses there. */
   goTo(at: number): void;
-  /** Back to now; a recording plays on from where it stands. */
+  /** Returns to the live view. A recording resumes playback from its current position. */
   toNow(): void;
-  /** null: live, nothing is played. */
+  /** The playback controls; null when monitoring live. */
   readonly play: Play | null;
 };
 
 export type Position = {
-  /** Epoch ms of what shows; null: now. In a recording never null. */
+  /** The displayed time in epoch ms; null for the live view. Never null in a recording. */
   readonly at: number | null;
   readonly range: Past['range'];
-  /** Whether time goes on: live and now, or a recording that plays. */
+  /** Whether time is advancing: true in the live view and while a recording plays. */
   readonly moves: boolean;
 };
 
 export type Play = {
   /** The recording's name, for the header. */
   readonly name: string;
-  /** 1: as fast as it was. */
+  /** The playback speed; 1 is real time. */
   readonly speed: number;
-  /** Why it has stopped by itself, or what is wrong with it, a sentence; another object each time. null: nothing. */
+  /** Why playback stopped, or a warning about the recording; null if there is none. Each occurrence is a new object. */
   readonly trouble: { readonly text: string } | null;
-  /** Stops at this moment, or plays on; at the end, from the beginning. */
+  /** Pauses or resumes playback. At the end, restarts from the beginning. */
   toggle(): void;
-  /** Twice or half as fast. */
+  /** Doubles (1) or halves (-1) the speed. */
   faster(by: 1 | -1): void;
 };
 
-/** Writes what is seen to a file, for the key that begins and ends it. */
+/** Starts and stops recording to a file, for the UI's record key. */
 export type Recording = {
-  /** Begins, and resolves with where it writes. Rejects with what is wrong. */
+  /** Starts recording and resolves with the file's path. Rejects if recording cannot start. */
   start(): Promise<string>;
-  /** Ends it, the file whole; nothing where nothing is recorded. */
+  /** Stops recording and completes the file. Does nothing if no recording is in progress. */
   stop(): Promise<void>;
-  /** What is being recorded; null: nothing. Bytes are those written so far. */
+  /** Returns the recording in progress, with the bytes written so far, or null. */
   state(): { readonly path: string; readonly since: number; readonly bytes: number } | null;
-  /** Tells that it has begun or ended: `trouble` says why it ended by itself, a sentence. */
+  /** Notifies the listener when recording starts or stops. If it stopped because of an error, the message is passed. */
   subscribe(listener: (trouble: string | null) => void): () => void;
 };
 
@@ -95,17 +95,17 @@ export type Store = {
 export type Monitor = {
   readonly store: Store;
   start(): void;
-  /** Asks everybody at once, now; resolves when all have answered or missed their deadline. */
+  /** Polls all members now, concurrently. Resolves when each has responded or timed out. */
   refresh(): Promise<void>;
-  /** Sends one write to whoever leads; the next snapshot has what became of it. Nothing where none may be sent. */
+  /** Sends one test write to each leader; the next snapshot has the result. Does nothing if writes are not permitted. */
   prove(): Promise<void>;
-  /** Containers whose usage is worth sampling (those on screen); null: all. */
+  /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
-  /** What was seen since the start. */
+  /** The snapshots retained since the start. */
   readonly past: Past;
-  /** Puts something of ours on the timeline. */
+  /** Adds one of paws-top's own events to the timeline. */
   tell(event: Told): void;
-  /** Puts before all events what others remember of the time before, oldest first, but for what has been told here. Once. */
+  /** Prepends events from before monitoring began, oldest first, skipping any already logged. Takes effect only once. */
   recall(events: readonly Told[], incidentsAmong?: IncidentsAmong): void;
   stop(): Promise<void>;
 };

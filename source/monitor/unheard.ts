@@ -1,20 +1,20 @@
 import type { Fact, StackEvent, Told } from '../base/events.ts';
 
-/** `past`: it was followed by something that has been told already, so it changes nothing of what is known now. */
+/** `past` is true if a later event on the same topic is already logged, so this one does not change the known state. */
 export type Unheard = { readonly past: boolean; readonly event: Told };
 
 const factsOf = ({ fact, implies = [] }: Told): readonly Fact[] => (fact == null ? implies : [fact, ...implies]);
 
 /**
- * What nobody has told yet of what was learnt of belatedly, as after a watch was dead: those who ask now and then have seen
- * a part of it meanwhile, in the same order. What lies between two that were told has the time of the second.
+ * Deduplicates events that arrived late, e.g. after a subscription was down. Polling has already logged some of them,
+ * in the same order. A missed event that precedes a logged one is given the time of that logged event.
  */
 export function unheard(told: readonly Told[], log: readonly StackEvent[]): readonly Unheard[] {
   const late = told.filter(({ lateSince }) => lateSince !== undefined);
   const seen = new Map<string, StackEvent[]>();
   const matches = new Map(late.map((event) => [event, matchOf(event)]));
 
-  /** Takes the next of what was told of its question, if that says the same. */
+  /** Consumes and returns the next logged event on the same topic, if it has the same value. */
   function matchOf(event: Told): StackEvent | null {
     for (const { topic, value } of factsOf(event)) {
       const queue = queueOf(topic, event.lateSince ?? 0);

@@ -4,13 +4,13 @@ import type { Container } from '../base/topology.ts';
 import type { UsageClaim } from '../base/usage.ts';
 import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
 
-/** The last usage figures per container; samples only what is wanted. */
+/** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createUsageLog(now: () => number) {
   const attempts = new Map<string, Attempts<UsageClaim>>();
   let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
   const everyMs = (): number => sampler?.sampler.everyMs ?? 0;
-  /** Rates take two samples. */
+  /** A container counts as new until it has two samples, which rates require. */
   const isNew = ({ container }: ContainerDetails): boolean => {
     const known = attempts.get(container.id);
     return known === undefined || (known.problem === null && known.value?.cpuPercent === null);
@@ -40,7 +40,7 @@ export function createUsageLog(now: () => number) {
         );
       }
     },
-    /** A container that is not sampled because it is off screen keeps an honest, ageing reading. */
+    /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
     read(container: Container, at: number, intervalMs: number): Reading<UsageClaim> {
       const known = attempts.get(container.id);
       return known === undefined ? neverRead : judge(known, at, intervalMs + everyMs(), container.state === 'running');

@@ -10,10 +10,10 @@ import { systems } from '../systems/systems.ts';
 
 export type Ground = Ways & { readonly engine: Pick<Engine, 'peers'> };
 
-/** Who the clients of one member are: a container, else a program of this machine, else an address. */
+/** Names the clients of one member: by container, otherwise by local program, otherwise by address. */
 export function createNaming(way: Access) {
   const programs = createPrograms();
-  /** By session: the sockets are read only when there is a new one. */
+  /** Program names cached by session ID. The sockets are read only when a new session appears. */
   let known: ReadonlyMap<string, string | undefined> = new Map();
 
   return {
@@ -35,7 +35,7 @@ export function createNaming(way: Access) {
         (isInside(one) ? way.member.name : String(one.address));
     },
 
-    /** Of a proxy that lists none: by its sockets, once for each connection. */
+    /** Names the clients of a proxy that has no session list, using its sockets. Returns one name per connection. */
     async ofSockets({ engine, containers, access }: Ground): Promise<readonly string[]> {
       const details = containers.find(({ container }) => container.name === way.member.container);
       if (details?.pid == null || details.container.network === 'host') return [];

@@ -8,8 +8,9 @@ const ranks: Readonly<Record<string, number>> = {
 const rankOf = ({ state }: SessionRow): number => ranks[state] ?? 2;
 
 /**
- * Who holds others up comes first, each with those who wait for it beneath; then what runs and what is left open, the longest
- * first. Of several that hold one up it stands under one who waits itself: that one's turn comes last. Pure.
+ * Sorts sessions into a lock tree: blockers first, each with its waiters beneath it, then active and
+ * idle-in-transaction sessions, longest first. A session with several blockers goes under one that is itself blocked,
+ * as that one ends last.
  */
 export function inPlace(rows: readonly SessionRow[]): readonly PlacedSession[] {
   const byKey = new Map(rows.map((row) => [row.key, row]));
@@ -19,7 +20,7 @@ export function inPlace(rows: readonly SessionRow[]): readonly PlacedSession[] {
   for (const row of rows) {
     const blockers = blockersOf(row);
     const blocker = blockers.find(({ blockedBy }) => blockedBy.length > 0) ?? blockers[0];
-    // Two that wait for each other, until PostgreSQL ends one of them: the later one is the root.
+    // In a deadlock, which lasts until PostgreSQL aborts one side, the later row becomes the root.
     if (blocker !== undefined && !leadsTo(above, blocker, row)) above.set(row, blocker);
   }
   const beneath = Map.groupBy(above.keys(), (row) => above.get(row));
@@ -37,7 +38,7 @@ export function inPlace(rows: readonly SessionRow[]): readonly PlacedSession[] {
     .flat();
 }
 
-/** Those who are idle stay where they are: their times begin anew with each question. */
+/** Sorts by duration. Idle sessions are sorted by key instead, because their durations reset with every query. */
 const longestFirst = (a: SessionRow, b: SessionRow): number =>
   (a.state === 'idle' && b.state === 'idle' ? 0 : b.sinceMs - a.sinceMs) || (a.key < b.key ? -1 : 1);
 

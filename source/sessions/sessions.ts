@@ -13,19 +13,19 @@ import type { Ground } from './naming.ts';
 import type { Source } from './views.ts';
 
 const everyMs = 1_000;
-/** Where somebody may have moved or come, the containers are looked at again, at most so often. */
+/** Minimum interval between rediscoveries, which run when a member or client may have moved or appeared. */
 const surveyEveryMs = 3_000;
 
 type Means = {
-  /** The members that are watched, and the ways to them. */
+  /** Discovers the monitored members and their endpoints. */
   readonly survey: () => Promise<Ground>;
-  /** null: nothing has been seen yet. */
+  /** Returns the latest report, or null if there is none yet. */
   readonly report: () => Report | null;
 };
-/** By the way as JSON: what has been scanned lasts for as long as that is the same. */
+/** The open sources, keyed by their access as JSON. Scan progress is kept for as long as the key is unchanged. */
 type Opened = Map<string, { readonly way: Access; readonly source: Source }>;
 
-/** What clients do at all members, asked for as long as somebody looks. */
+/** Polls the client sessions of all members for as long as a sessions view is open. */
 export function createSessions({ survey, report }: Means): Sessions {
   const latest = createStore<SessionsSeen>();
   let surveyed: Ground | null = null;
@@ -67,7 +67,7 @@ export function createSessions({ survey, report }: Means): Sessions {
 
     const isWanted = (): boolean => !signal.aborted && (!isHeld() || latest.get() === null);
     while (!signal.aborted) {
-      const over = sleep(everyMs, undefined, { signal }).catch(() => {}); // nobody looks any more
+      const over = sleep(everyMs, undefined, { signal }).catch(() => {}); // the view was closed
       if (isWanted()) {
         const seen = await ask().catch((error: unknown) => ({
           rows: [],

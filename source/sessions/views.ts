@@ -18,14 +18,14 @@ import { inPlace } from './order.ts';
 
 const deadlineMs = 1_000;
 
-/** What one member adds to a view. */
+/** One member's contribution to a sessions view. */
 export type Part = Omit<SessionsSeen, 'unread' | 'rows'> & { readonly rows?: readonly SessionRow[] };
 export type Source = { ask(at: Omit<At, 'key'>, ground: Ground): Promise<Part>; close(): void };
 
 const placed = <T extends { readonly id: string }>(at: Omit<At, 'key'>, all: readonly T[]): readonly (T & At)[] =>
   all.map((one) => ({ ...one, ...at, key: keyOf(at, one.id) }));
 
-/** Asks a member what a view shows, and nothing else; null: it has none of that. */
+/** Opens a source that queries a member for only the data of one view. Returns null if the member has no such data. */
 export async function openSource(view: SessionView, way: Access): Promise<Source | null> {
   const system: System = systems[way.member.system];
   const clients = await system.clients?.();
@@ -75,7 +75,7 @@ export async function openSource(view: SessionView, way: Access): Promise<Source
   }
 }
 
-/** Field by field, and with its place: V8 makes a slow dictionary of so many that are spread or added. */
+/** Lists every field, including the tree position: V8 makes a slow dictionary object if this many are spread or added. */
 const rowOf = (one: Session, at: Omit<At, 'key'>, client: string): Required<PlacedSession> => ({
   key: keyOf(at, one.id),
   client,
@@ -114,7 +114,7 @@ function talkOf(at: Omit<At, 'key'>, client: string, sessions: readonly SessionR
   };
 }
 
-/** Those of all members as one, each list in its own order. */
+/** Merges the results of all members and sorts each list. */
 export const merged = (parts: readonly Part[], unread: readonly string[]): SessionsSeen => ({
   rows: inPlace(parts.flatMap(({ rows = [] }) => rows)),
   talks: parts.flatMap(({ talks = [] }) => talks).sort((a, b) => a.client.localeCompare(b.client, 'en')),
@@ -125,7 +125,7 @@ export const merged = (parts: readonly Part[], unread: readonly string[]): Sessi
   unread,
 });
 
-/** Addresses that have no name: each may be that of a container which has been started since. */
+/** Returns the client addresses that have no name. Each may belong to a container started since the last discovery. */
 export const unnamed = ({ rows, talks = [], slow = [] }: SessionsSeen): string =>
   [...new Set([...rows, ...talks, ...slow].map(({ client }) => client))]
     .filter((client) => isIP(client) > 0)

@@ -1,17 +1,18 @@
 import type { StackEvent } from '../base/events.ts';
 
-/** No action takes longer to get to a container, ms. */
+/** The longest time that an action can take to reach a container. */
 const longestMs = 600_000;
-/** What an action did may be told a moment after its end, ms. */
+/** The effects of an action may be reported up to this long after it ends. */
 const echoMs = 1_000;
 
-/** Whether one of us has said that this is about to be done. */
+/** Whether the event is paws-top's announcement that an action is about to run. */
 const isAnnounced = ({ source, mark, by }: StackEvent): boolean =>
   source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
 
 /**
- * Whether what was announced was done by then, so that it brings nothing about any more. `log`: newest last. Its last words
- * begin with its first: `restart redis2: …`, `restart redis2 failed: …`, `change of profile to full is over`.
+ * Whether an announced action had finished by `at` and can cause no more events. `log` is newest last. The closing
+ * message starts with the announcement: `restart redis2: …`, `restart redis2 failed: …`, `change of profile to full is
+ * over`.
  */
 export const isOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>
   isAnnounced(event) &&
@@ -24,7 +25,7 @@ export const isOver = (event: StackEvent, log: readonly StackEvent[], at: number
       text.startsWith(event.text),
   );
 
-/** Who of us has said that this was about to be done to that member, and is at it still; null: nobody. `log`: newest last. */
+/** Returns the announced paws-top action that is still running on a member, or null. `log` is newest last. */
 export function announcedBy(log: readonly StackEvent[], subject: string | null, at: number): string | null {
   for (let index = log.length - 1; index >= 0; index -= 1) {
     const event = log[index];

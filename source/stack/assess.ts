@@ -12,8 +12,8 @@ import { strandedReasons } from './stranded.ts';
 import { isOld, verdictOf } from './verdict.ts';
 
 /**
- * What a snapshot means: a row for each container and member, a verdict for each system and for the whole, with reasons.
- * Pure: the same snapshot gives the same report, and the only clock is `snapshot.at`.
+ * Assesses a snapshot: a row for each container and member, and a verdict with reasons for each system and the whole
+ * stack. This is a pure function, and its only clock is `snapshot.at`.
  */
 export function report(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
@@ -68,7 +68,7 @@ const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>
 
 type JudgedCluster = { readonly name: string; readonly part: Judged | null };
 
-/** In the order of the list; those that others stand on are judged before them, as each sees them. */
+/** Assesses the systems in list order. A system's dependencies are assessed first, from the same cluster's snapshot. */
 function judgeSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly JudgedCluster[]> {
   const judged = new Map<Snapshot, Map<Name, Judged | null>>();
   const clustersOf = (name: Name): readonly Cluster[] =>
@@ -79,7 +79,7 @@ function judgeSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly JudgedClus
     const known = parts.get(name);
     if (known !== undefined) return known;
     const system: System = systems[name];
-    // What has no clusters of its own, as a proxy, may stand before all of theirs.
+    // A system without clusters of its own, such as a proxy, may depend on all clusters of another system.
     const base = (other: Name) => (system.clusters === undefined ? together(other) : judge(other, seen));
     const below = Object.fromEntries((system.standsOn ?? []).map((other) => [other, base(other)]));
     const part = system.judge(seen, below as Below);
@@ -99,7 +99,7 @@ function judgeSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly JudgedClus
   );
 }
 
-/** Whose trouble it is, where no member's name says it. */
+/** Tags reasons with their cluster, and prefixes the text with its name unless the reason names a member. */
 const reasonsOf = (cluster: string, part: Judged | null): readonly Reason[] =>
   (part?.reasons ?? []).map((reason) => ({
     ...reason,
@@ -107,7 +107,7 @@ const reasonsOf = (cluster: string, part: Judged | null): readonly Reason[] =>
     text: reason.member === undefined ? `${plain(cluster)}: ${reason.text}` : reason.text,
   }));
 
-/** A verdict on old data is none. */
+/** Replaces the verdict with 'unknown' if the data is stale. */
 const dated = (judged: Judged | null | undefined, old: boolean): Reports[Name] | null => {
   const report = judged?.report ?? null;
   return (report !== null && old ? { ...report, verdict: 'unknown' } : report) as Reports[Name] | null;

@@ -8,7 +8,7 @@ import type { Snapshot } from './snapshot.ts';
 
 type Row<Kind extends Name> = Reports[Kind]['members'][number];
 
-/** A system's clusters, the only one's name being ''. */
+/** Returns a system's clusters. If there is only one, its name is ''. */
 export function clustersIn<Kind extends Name>(
   report: Report,
   system: Kind,
@@ -18,15 +18,15 @@ export function clustersIn<Kind extends Name>(
   return all.map((one) => ({ name: 'name' in one ? one.name : '', report: one as unknown as Reports[Kind] }));
 }
 
-/** All members of a system, of whatever cluster; each once, though a Sentinel may watch several. */
+/** Returns the members of all of a system's clusters, each once, although a Sentinel may monitor several clusters. */
 export function membersIn<Kind extends Name>(report: Report, system: Kind): readonly Row<Kind>[] {
   const rows = clustersIn(report, system).flatMap((cluster) => cluster.report.members as readonly Row<Kind>[]);
   return [...new Map(rows.map((row) => [row.name, row])).values()];
 }
 
 /**
- * What stands in the way of whatever changes one cluster, where there are several: who leads, and what may be lost, is told of each
- * apart. `of`: the systems that are changed; left out: all. null: nothing.
+ * Returns an error message if a change is ambiguous because there are several clusters, each with its own leader and
+ * tolerance; otherwise null. `of` lists the systems to be changed (default: all).
  */
 export function whichCluster({ clusters = [] }: Report, of: readonly (string | null)[] = systemNames): string | null {
   const concerned = systemNames.flatMap((name) =>
@@ -38,14 +38,14 @@ export function whichCluster({ clusters = [] }: Report, of: readonly (string | n
     : `there are ${list(names)} here: start paws-top with --cluster NAME for one of them`;
 }
 
-/** How large a stack is; of members that are known by their addresses alone there are no containers. */
+/** Describes the stack's size in containers, or in members if they are known only by address and have no containers. */
 export function amountOf(report: Report): string {
   const members = systemNames.reduce((sum, system) => sum + (report[system]?.members.length ?? 0), 0);
   const { length } = report.containers;
   return length === 0 && members > 0 ? plural(members, 'member') : plural(length, 'container');
 }
 
-/** The report as if that cluster was the only one of its system, with those who are divided as it is: its own Sentinels, or none. */
+/** Narrows a report to one cluster. Systems that share its clustering keep their matching cluster (its Sentinels) or none. */
 export function inCluster(report: Report, { system, name }: Pick<ClusterReport, 'system' | 'name'>): Report {
   const { clusters = [], ...rest } = report;
   const divide = (kind: Name) => (systems[kind] as System).clusters;
@@ -55,14 +55,14 @@ export function inCluster(report: Report, { system, name }: Pick<ClusterReport, 
 }
 
 /**
- * What is left of a stack when one of its clusters is meant alone: that one with those it stands on, and of the rest what has no
- * clusters of its own. null: none has that name.
+ * Narrows a snapshot to the named cluster, its dependencies, and the systems that do not have several clusters. Returns
+ * null if no cluster has that name.
  */
 export function onlyCluster(snapshot: Snapshot, name: string): Snapshot | null {
   const several = systemNames.flatMap((system) => {
     const clusters = (systems[system] as System).clusters?.(snapshot) ?? [];
     const meant = clusters.find((cluster) => cluster.name === name && name !== '');
-    // The only one may be what is left of several.
+    // A single cluster may still match, because it can be the last one left of several.
     return clusters.length < 2 && meant === undefined ? [] : [{ system, meant }];
   });
   const meant = several.filter((one) => one.meant !== undefined);
@@ -77,7 +77,7 @@ export function onlyCluster(snapshot: Snapshot, name: string): Snapshot | null {
   return { ...kept, containers: snapshot.containers.filter((box) => here.has(box.name) || !before.has(box.name)) };
 }
 
-/** Members that both have. */
+/** Keeps only the members that are in both snapshots. */
 const meet = (one: Snapshot, other: Snapshot): Snapshot =>
   ({
     ...other,

@@ -5,14 +5,14 @@ import { labelOf } from './container-rules.ts';
 import type { Difference } from './differences.ts';
 import type { ContainerRow } from './report.ts';
 
-/** What of a container is compared. */
+/** The container fields that are compared. */
 type Box = Pick<
   ContainerRow,
   'id' | 'name' | 'service' | 'replica' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
 > &
   Partial<Pick<Container, 'project' | 'network'>>;
 
-/** Containers that came, went, or changed their state or health. */
+/** Returns events for containers that appeared, disappeared, or changed state or health. */
 export function containerDifferences(previous: readonly Box[], next: readonly Box[]): Difference[] {
   const before = new Map(previous.map((row) => [keyOf(row), row]));
   const after = new Set(next.map(keyOf));
@@ -31,8 +31,9 @@ export function containerDifferences(previous: readonly Box[], next: readonly Bo
 }
 
 /**
- * What the engine itself tells of a container, in the words of the differences: of a death and a start in one breath, only
- * it knows. null: it tells nothing here, or too little. Actions and attributes: docs.docker.com, Engine API, system events.
+ * Converts an engine event to the same form as a difference; only engine events reveal an exit and an immediate
+ * restart. Returns null if it is irrelevant or incomplete. Actions and attributes: docs.docker.com, Engine API, system
+ * events.
  */
 export function containerMoment(
   box: Box,
@@ -45,10 +46,10 @@ export function containerMoment(
   const was = (state: Box['state']): Box => ({ ...box, state, health: 'starting' });
   const is = (state: Box['state'], more: Partial<Box> = {}): Box => ({ ...box, id: containerId, state, ...more });
   const moved = (is: 'on' | 'off'): readonly Difference[] => {
-    // While it ends or begins the engine takes it off its network, or puts it on, too.
+    // The engine also disconnects or connects the network when a container stops or starts.
     if (!runs(box)) return [];
     const { name } = attributes;
-    // Docker tells of it twice where it was forced.
+    // Docker reports a forced disconnect twice.
     const fact = { topic: `network.${keyOf(box)}`, value: `${is} ${name ?? ''}` };
     if (!isOwn(box, name)) return [told(box, 'info', `${is} network ${plain(name ?? '')}`, fact)];
     const own =
@@ -57,7 +58,7 @@ export function containerMoment(
   };
   const changes = (): readonly Difference[] => {
     const exitCode = Number.parseInt(attributes.exitCode ?? '', 10);
-    // How it ended is told with the end, or not before it is looked at.
+    // Without an exit code in the event, wait until the container is inspected.
     if (action === 'die')
       return Number.isNaN(exitCode) ? [] : stateDifference(was('running'), is('exited', { exitCode }));
     if (action === 'start') return stateDifference(was('exited'), is('running'));
@@ -72,10 +73,10 @@ export function containerMoment(
   return changes()[0] ?? null;
 }
 
-/** The engines' own networks, and how they are called where none is named. */
+/** The names of the engines' default networks. */
 const unnamed = /^(bridge|default|podman)$/;
 
-/** Whether a container was made for that network: the first of them the engine tells, and Compose calls all by their project. */
+/** Whether the container was created with this network. The engine reports the first; Compose prefixes all with the project. */
 function isOwn({ project, network }: Box, name: string | undefined): boolean {
   if (name === undefined || network === undefined || name === network || name === project) return true;
   return (unnamed.test(network) && unnamed.test(name)) || (project != null && name.startsWith(`${project}_`));
@@ -83,7 +84,7 @@ function isOwn({ project, network }: Box, name: string | undefined): boolean {
 
 const runs = ({ state }: Box): boolean => state === 'running' || state === 'paused';
 
-/** A container keeps its name when it is made anew, and only the nameless are known by id. */
+/** A recreated container keeps its name, so the ID is used only for containers without a name. */
 const keyOf = (row: Box): string => row.name || row.id;
 
 function told(row: Box, level: Difference['level'], text: string, ...facts: readonly Fact[]): Difference {
@@ -100,22 +101,22 @@ function told(row: Box, level: Difference['level'], text: string, ...facts: read
   };
 }
 
-/** That it is gone brings things about; that it is back mends them. */
+/** Builds a state change event. Unless it is a recovery, it is marked as a possible cause of an incident. */
 function turned(row: Box, level: Difference['level'], text: string, ...facts: readonly Fact[]): Difference {
   const event = told(row, level, text, ...facts);
   return level === 'good' ? event : { ...event, mark: 'cause' };
 }
 
-/** An event tells of a start a little later than the container itself does. */
+/** A start event's time is slightly later than the container's own start time. */
 const toldWithinMs = 500;
 
-/** By the time of its start and not by its uptime: our clock may be set meanwhile. */
+/** Compares start times rather than uptimes, because the local clock may have been changed in between. */
 const startedAnew = (old: Box, row: Box): boolean =>
   old.startedAt !== null && row.startedAt !== null && Math.abs(row.startedAt - old.startedAt) > toldWithinMs;
 
 const stateFact = (row: Box, state: string): Fact => ({ topic: `container.${keyOf(row)}`, value: state });
 
-/** What is known of a container by its state: of one that begins anew that it is on its network, and has no health yet. */
+/** Returns the facts that a state implies. A newly started container is on its network and has no health status yet. */
 function factsOf(row: Box): readonly [Fact, ...Fact[]] {
   const code = row.state === 'exited' || row.state === 'restarting' ? ` ${row.exitCode ?? '?'}` : '';
   const fact = stateFact(row, `${row.state}${code}`);

@@ -8,7 +8,7 @@ import type { Snapshot } from './snapshot.ts';
 
 type Box = Snapshot['containers'][number];
 
-/** The rows of the containers, and reasons for those that no system speaks of. */
+/** Returns a row for each container, and verdict reasons for the containers that are not members of any system. */
 export function assessContainers(snapshot: Snapshot): { rows: readonly ContainerRow[]; reasons: readonly Reason[] } {
   const members = new Set(systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.container)));
   const others = snapshot.containers.filter((box) => !members.has(box.name));
@@ -18,7 +18,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
   };
 }
 
-/** Each once, with those that it keeps from running. */
+/** Reports each distinct notice once, with the containers that it prevents from running. */
 const noticesOf = (boxes: readonly Box[]): readonly Reason[] =>
   [...Map.groupBy(boxes, ({ notice }) => notice?.text).values()].flatMap((group) => {
     const notice = group[0]?.notice;
@@ -27,11 +27,11 @@ const noticesOf = (boxes: readonly Box[]): readonly Reason[] =>
     return because('containers', notice.level, null, `${plain(notice.text)}${whose}`);
   });
 
-/** What to call a container: its replica, its service, its name, or the beginning of its id. */
+/** Returns a container's display name: its replica name, service, container name or short ID. */
 export const labelOf = (box: Pick<Box, 'service' | 'replica' | 'name' | 'id'>): string =>
   plain(displayName(box)) || plain(box.name) || box.id.slice(0, 12) || 'a container without a name';
 
-/** Many in the same trouble share a sentence. */
+/** Returns the reasons for unhealthy containers. More than three with the same problem share one reason. */
 function reasonsOf(boxes: readonly Box[]): readonly Reason[] {
   const troubles = Map.groupBy(
     boxes.flatMap((box) => {
@@ -47,7 +47,7 @@ function reasonsOf(boxes: readonly Box[]): readonly Reason[] {
   });
 }
 
-/** A one-shot container that ended well is fine; the application that ended at all is not. */
+/** Describes a container's problem, or returns null. Exit code 0 is fine for a one-shot container but not for the application. */
 function troubleOf(box: Box): string | null {
   if (box.state === 'running') {
     if (box.health === 'unhealthy') return 'runs, but its health check fails';

@@ -7,15 +7,15 @@ import type { Report } from './report.ts';
 import { type KnownSystems, knownSystems, systemDifferences } from './system-differences.ts';
 import { type KnownLevels, knownLevels, moods, verdictDifferences } from './verdict-differences.ts';
 
-/** An event before it has an id and a time. */
+/** An event that has no ID or time yet. */
 export type Difference = Omit<Told, 'at'>;
 
-/** The report before, and what was known then of what it could not tell. */
+/** The previous report, plus the last known values for anything that it could not determine. */
 export type Known = { readonly report: Report; readonly systems: KnownSystems; readonly levels: KnownLevels };
 
 /**
- * What happened between two reports, in the order in which it is best read: the engine and its containers, the systems,
- * the verdict. Of the first report only that watching has begun. `at`: epoch ms for all of them. `known` is for the next time.
+ * Returns the events between two reports in reading order: engine and containers, systems, then the verdict. The first
+ * report yields only a "watching" event. All events get the time `at` (epoch ms). Pass `known` to the next call.
  */
 export function eventsBetween(
   before: Known | null,
@@ -36,7 +36,7 @@ export function eventsBetween(
 function between({ report: previous, systems, levels }: Known, next: Report): Difference[] {
   const verdicts = verdictDifferences(previous, next, levels);
   const [engine = null, ...hosts] = [engineDifference(previous, next) ?? [], hostDifferences(previous, next)].flat();
-  // That it is lost, and that it is the reason for the verdict, are one line.
+  // Merge the loss of the engine and the resulting verdict change into one event.
   const judged = engine === null ? undefined : verdicts.find(({ system }) => system === 'engine');
   return [
     ...(engine === null ? [] : [{ ...judged, ...engine }]),

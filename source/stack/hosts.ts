@@ -9,7 +9,7 @@ import type { Difference } from './differences.ts';
 import type { HostRow, Reason, Report, RowReading } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/** The report with its hosts, where there are several. */
+/** Adds host rows to the report if the stack spans several hosts. */
 export function withHosts(report: Report, { engine }: Snapshot): Report {
   const views = new Map((engine.hosts ?? []).map((view) => [view.name, view]));
   const names = new Set([...views.keys(), ...report.containers.flatMap(({ host }) => host ?? [])]);
@@ -24,7 +24,7 @@ export function withHosts(report: Report, { engine }: Snapshot): Report {
   return { ...report, hosts: hosts.sort(byName) };
 }
 
-/** No cluster has more of its working members there than it can lose, whichever they are; of proxies one is enough. */
+/** Whether losing these containers stays within every cluster's tolerance. For proxies, one survivor is enough. */
 const isSpare = (containers: ReadonlySet<string>, report: Report): boolean =>
   systemNames.every((system) =>
     clustersIn(report, system).every(({ report: part }) => {
@@ -34,7 +34,7 @@ const isSpare = (containers: ReadonlySet<string>, report: Report): boolean =>
     }),
   );
 
-/** `may lose host b`; null where there is but one. */
+/** Describes which hosts the stack can lose, e.g. `may lose host b`. Returns null if there is only one host. */
 export function hostTolerance({ hosts }: Report): string | null {
   if (hosts === undefined) return null;
   const spare = hosts.flatMap(({ name, mayLose }) => (mayLose ? plain(name) : []));
@@ -42,7 +42,7 @@ export function hostTolerance({ hosts }: Report): string | null {
   return spare.length === 0 ? 'may lose no host' : `may lose host ${list(spare).replace(' and ', ' or ')}`;
 }
 
-/** A silent engine says nothing of what runs on it. */
+/** Returns an 'unknown' reason for each unreachable host, because the state of its containers cannot be known. */
 export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
   (engine.hosts ?? []).flatMap(({ name, since, problem }) => {
     if (problem === null) return [];

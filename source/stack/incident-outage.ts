@@ -2,28 +2,29 @@ import type { StackEvent } from '../base/events.ts';
 import { type Sign, signOf } from './incident-signs.ts';
 import type { Incident } from './incidents.ts';
 
-/** Polls notice an outage within this time: one interval and one timeout, and a margin. ms */
+/** Maximum time until polling notices an outage: one interval, one timeout and a margin, in ms. */
 const pollReachMs = 3_000;
-/** The heartbeat had a write acknowledged a second before the one that failed. ms */
+/** Window before a failed heartbeat write, in ms. The previous write was acknowledged one second earlier. */
 const heartbeatReachMs = 2_000;
 /** A leader that is cut off or frozen may be noticed only when its lease has expired. ms */
 const leaseReachMs = 30_000;
 
 /**
- * Dates the current outage of an incident. It counts from when it was seen, unless a cause explains it: a fault that still
- * silences the lost leader, or else the last cause just before. Faults of other members do not move it. `log`: newest last.
+ * Sets the start time of an incident's current outage. The outage starts when it was observed, unless a cause explains
+ * it: a fault that still keeps the lost leader unresponsive, or else the last cause shortly before. Faults on other
+ * members do not change the start. `log` is ordered oldest first.
  */
 export function withOutageDated(incident: Incident, log: readonly StackEvent[]): Incident {
   if (incident.outageSince === null) return incident;
   const events = eventsOf(incident, log);
   const signs = events.map(signOf);
-  // Once a write has failed, only a write ends an outage.
+  // Once a write has failed, only a successful write ends the outage.
   const proven = signs.findIndex(({ proof, taken }) => proof && taken === false);
   const resumed = signs.findLastIndex(({ proof, taken }, index) => taken && (proof || proven < 0 || index < proven));
   // Sentinels may declare the old master down after its successor has taken over.
   const isEcho = ({ detected }: Sign): boolean => detected && incident.outageMs !== 0;
   const seen = events[signs.findIndex((sign, index) => index > resumed && sign.taken === false && !isEcho(sign))];
-  // An event from the future means that the clock was put back since.
+  // An event with a timestamp in the future means that the system clock has since been set back.
   if (seen === undefined || seen.seenAt > (events.at(-1)?.seenAt ?? 0)) return incident;
   const floor = Math.max(incident.from, events[resumed]?.at ?? 0);
   const causes = events.filter(({ mark, at }) => mark === 'cause' && at >= floor && at <= seen.at);
@@ -44,7 +45,7 @@ function eventsOf({ events }: Incident, log: readonly StackEvent[]): readonly St
   return log.slice(log.findLastIndex(({ id }) => id < first) + 1).filter(({ id }) => ids.has(id));
 }
 
-/** The member whose loss the system has detected, by an expired leader key or by the Sentinels' vote. */
+/** Returns the leader whose loss the system detected, through an expired leader key or the Sentinels' vote. */
 const lostLeader = (events: readonly StackEvent[]): string | null =>
   events.findLast((event) => signOf(event).detected && !signOf(event).elected)?.subject ?? null;
 

@@ -4,17 +4,17 @@ import type { Sign } from './incident-signs.ts';
 import type { Incident } from './incidents.ts';
 import { isServed } from './parts.ts';
 
-/** A sign so much older than those told before it still belongs to them, ms. */
+/** An event that is reported late can move the start of an incident back by at most this much, in ms. */
 export const reachMs = 5_000;
-/** What comes so long after the first sign may still be what began it: a container that is stopped takes its time, ms. */
+/** An event this long after an incident's start can still be its cause, because stopping a container takes time, in ms. */
 const lateCauseMs = 10_000;
-/** Own trouble that is told so soon after is why, and not the system that seemed to drag this one along, ms. */
+/** A cause in the system itself, this soon after the start, replaces a cause attributed to a dependency, in ms. */
 const ownCauseMs = 2_000;
 
 const mostEvents = 500;
 const mostMembers = 50;
 
-/** An incident with one more of its events. `floor`: nothing of it is older, epoch ms. */
+/** Returns the incident with one more event applied. `floor` is the earliest allowed start of the incident, in epoch ms. */
 export function absorbed(
   incident: Incident,
   event: StackEvent,
@@ -36,13 +36,13 @@ export function absorbed(
   return mayDateOutage && incident.events.length < mostEvents ? withOutageDated(next, log) : next;
 }
 
-/** An incident that ends. What takes writes and never stopped doing so was writable throughout. */
+/** Closes an incident. A system that accepts writes and had no outage counts as writable throughout. */
 export function closed(incident: Incident, at: number): Incident {
   const to = Math.max(incident.from, at);
   const ended = incident.outageSince === null ? incident : backAt(incident, incident.outageSince, to);
   const { phases, outageMs, system } = ended;
   const writableMs = outageMs === 0 ? 0 : phases.writableMs;
-  // Where none of those who elect was heard, who calls himself the master is all that is known.
+  // If no elector (such as a Sentinel) reported the election, use the time at which the system became writable again.
   const electedMs = phases.electedMs ?? (isServed(system) && outageMs !== 0 ? writableMs : null);
   return { ...ended, to, phases: { ...phases, electedMs, writableMs, redundantMs: to - incident.from } };
 }
@@ -52,7 +52,7 @@ export const causeOf = ({ text, by }: StackEvent): NonNullable<Incident['cause']
   by,
 });
 
-/** `patroni1 killed (exit 137)` → `patroni1 killed`. */
+/** Strips a trailing parenthesis: `patroni1 killed (exit 137)` → `patroni1 killed`. */
 export const bare = (text: string): string => text.replace(/ \([^()]*\)$/, '');
 
 function beganAt({ from }: Incident, { at }: StackEvent, { trouble }: Sign, floor: number): number {
@@ -91,14 +91,14 @@ function marked(incident: Incident, at: number, { detected, elected }: Sign): In
   return { ...incident, phases: { ...phases, detectedMs, electedMs } };
 }
 
-/** When its writes stop being taken, and when they are again. */
+/** Starts the outage when the system stops accepting writes, and ends it when the system accepts them again. */
 function taken(incident: Incident, at: number, sign: Sign): Incident {
   const { outageSince, outageMs, from } = incident;
   if (sign.taken === null || outageMs === null) return incident;
   if (sign.taken) {
     return outageSince === null || (incident.proven && !sign.proof) ? incident : backAt(incident, outageSince, at);
   }
-  // Agreed to be down is the old master, of whom another may have taken over already.
+  // This detection is about the old master; a new master may have taken over already, so do not start a second outage.
   if (outageSince !== null || (sign.detected && outageMs > 0)) return incident;
   return { ...incident, outageSince: Math.max(from, at) };
 }

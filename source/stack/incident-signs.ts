@@ -3,36 +3,36 @@ import type { Meaning } from '../systems/system.ts';
 import { systemCalled } from '../systems/systems.ts';
 import type { Level } from './report.ts';
 
-/** What an event says to incidents. */
+/** The meaning of an event for incident tracking. */
 export type Sign = {
-  /** Whose it is; null: of nobody in particular. */
+  /** The component that the event is about; null if it is about no particular component. */
   readonly part: Part | null;
-  /** The part's verdict, where the event tells of it. */
+  /** The component's verdict if the event reports one, otherwise null. */
   readonly level: Level | null;
-  /** It brings things about. */
+  /** The event can cause an incident. */
   readonly cause: boolean;
-  /** Something is not as it should be: an incident may have begun here. */
+  /** The event reports a problem, so an incident may have started with it. */
   readonly trouble: boolean;
-  /** Somebody has noticed that who led is gone; another leads. */
+  /** `detected`: the system noticed that its leader is gone. `elected`: a new leader has taken over. */
   readonly detected: boolean;
   readonly elected: boolean;
-  /** Whether somebody takes the part's writes from now on; null: it says nothing of that. */
+  /** Whether the component accepts writes from now on; null if the event gives no information about that. */
   readonly taken: boolean | null;
-  /** It is proven by writes, and not what somebody says of himself. */
+  /** The write status was verified by an actual write, rather than self-reported by a member. */
   readonly proof: boolean;
-  /** The member that is gone, silent or has another role by it; null: none. */
+  /** The member that the event reports as gone, unresponsive or in a new role; null if none. */
   readonly member: string | null;
 };
 
 const verdictOf = 'verdict.';
 
-/** Reads an event by its marks and its fact; whom it concerns by what it says itself, else by its source. */
+/** Classifies an event by its mark and fact. The component is the one that the event names, or else the event's source. */
 export function signOf(event: StackEvent): Sign {
   const { fact, mark, level, subject } = event;
   const topic = fact?.topic ?? '';
   const part = partOf(event);
   if (topic === 'verdict' || topic.startsWith(verdictOf)) {
-    // A part that has left the stack has no verdict, and no trouble either.
+    // A component that was removed from the stack has no verdict and counts as ok.
     const judged = topic === 'verdict' ? null : ((fact?.value ?? 'ok') as Level);
     return { ...nothing, part, level: judged };
   }
@@ -72,9 +72,9 @@ function partOf(event: StackEvent): Part | null {
   return source === 'docker' || source === 'paws-top' ? null : source;
 }
 
-/** Topics begin with the system that they are of. */
+/** Asks the system to interpret the event's fact. A topic begins with the name of its system. */
 const saysOf = ({ fact }: StackEvent): Meaning =>
   fact === null ? {} : (systemCalled(fact.topic.split('.')[0] ?? '')?.means?.(ofSystem(fact)) ?? {});
 
-/** Of several clusters a fact says whose it is. */
+/** Removes the `@cluster` suffix that a topic has when the system has several clusters. */
 const ofSystem = ({ topic, value }: Fact): Fact => ({ topic: topic.replace(/@.*$/s, ''), value });

@@ -3,8 +3,9 @@ import type { Incident } from './incidents.ts';
 import { takerOf, takesWrites } from './parts.ts';
 
 /**
- * An incident in one line, without when it began: `patroni1 killed by drill patroni-leader-kill → 20.6 s without a writable
- * primary → redundant after 31.2 s`. One that goes on says what is still missing.
+ * Formats an incident as one line, without its start time: `patroni1 killed by drill patroni-leader-kill → 20.6 s
+ * without a writable primary → redundant after 31.2 s`. For an ongoing incident, the line states what has not recovered
+ * yet.
  */
 export function incidentText(incident: Incident): string {
   const { system, outageMs, outageSince, to, open, lostMs } = incident;
@@ -26,7 +27,7 @@ export function incidentText(incident: Incident): string {
   return [beginningOf(incident), ...outage, ...lost, ...end].join(' → ');
 }
 
-/** The same where there is little room: `patroni1 killed · 20.6 s out · ok after 31.2 s`. */
+/** Formats an incident for narrow spaces: `patroni1 killed · 20.6 s out · ok after 31.2 s`. */
 export function incidentBrief(incident: Incident): string {
   const { cause, sign, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
   const outage = outageMs === null || (outageMs === 0 && outageSince === null) ? [] : [outOf(outageMs, outageSince)];
@@ -44,7 +45,7 @@ function beginningOf({ cause, sign, system }: Incident): string {
 
 const missing = (system: Part): string => (takesWrites(system) ? 'redundant' : 'ok');
 
-/** `850 ms`, `20.6 s`, `31 s`, `4 min 5 s`, `2 h 10 min`. */
+/** Formats a duration: `850 ms`, `20.6 s`, `31 s`, `4 min 5 s`, `2 h 10 min`. */
 export function span(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   const seconds = Math.round(ms / 100) / 10;
@@ -54,7 +55,7 @@ export function span(ms: number): string {
   return minutes < 60 ? `${minutes} min ${whole % 60} s` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** Local time. */
+/** Formats epoch ms as HH:MM:SS in local time. */
 function timeOf(at: number): string {
   const date = new Date(at);
   return [date.getHours(), date.getMinutes(), date.getSeconds()].map((part) => String(part).padStart(2, '0')).join(':');

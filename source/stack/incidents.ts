@@ -4,52 +4,52 @@ import { absorbed, bare, causeOf, closed, reachMs } from './incident-parts.ts';
 import { signOf } from './incident-signs.ts';
 import { basesOf, servedBy, takerOf, takesWrites } from './parts.ts';
 
-/** A system that was not well for a while: from the first sign until it is ok again. Times are epoch ms. */
+/** A period in which a system was unhealthy, from the first symptom until it is ok again. Times are epoch ms. */
 export type Incident = {
-  /** That of its first event. */
+  /** The id of the incident's first event. */
   readonly id: number;
   readonly system: Part;
   readonly from: number;
-  /** null: it still goes on. */
+  /** End time; null while the incident is ongoing. */
   readonly to: number | null;
-  /** What was seen first, a clause; where no cause is known it stands for it. */
+  /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
   readonly sign?: string;
-  /** What began it, as far as it is known; null: nobody told. `system`: the one that dragged this one along. */
+  /** The cause of the incident; null if unknown. `system` is set if the cause was the failure of that dependency. */
   readonly cause: { readonly text: string; readonly by: string | null; readonly system?: Part } | null;
-  /** Members that were gone, silent or changed their role. */
+  /** Members that went down, stopped responding or changed their role. */
   readonly affected: readonly string[];
-  /** From `from`, ms, as in a drill's report; null: not seen. */
+  /** Offsets from `from` in ms, as in a drill report; null if the phase was not observed. */
   readonly phases: {
     readonly detectedMs: number | null;
     readonly electedMs: number | null;
-    /** The end of the longest outage; 0: it could be written to throughout. */
+    /** The end of the longest outage; 0 if the system was writable throughout. */
     readonly writableMs: number | null;
     readonly redundantMs: number | null;
   };
-  /** The longest time without a writable primary, a master, a leader that is over, ms; 0: never; null: it is none that takes writes. */
+  /** Longest finished downtime (no writable leader) in ms; 0 if there was none; null if the system never accepts writes. */
   readonly outageMs: number | null;
-  /** Acknowledged writes of so long before an outage are gone, ms; 0: none is; absent: nobody looked. */
+  /** Data loss: the time span of acknowledged writes lost before an outage, in ms; 0 if none; absent if not checked. */
   readonly lostMs?: number;
-  /** Its outage is known by writes, so only a write ends it. */
+  /** The outage was detected by a failed write, so only a successful write ends it. */
   readonly proven?: true;
-  /** Since when nobody takes its writes, epoch ms; null: somebody does, or nobody can tell. */
+  /** Start of the current write outage, in epoch ms; null if writes are accepted or their status is unknown. */
   readonly outageSince: number | null;
-  /** Which of the parts that it is about are not ok: its system, with Redis the Sentinels; empty once it is over. */
+  /** The components that are still not ok: the system and, for Redis, the Sentinels. Empty once the incident is over. */
   readonly open: readonly Part[];
-  /** Ids of its events, the first 500. */
+  /** Ids of the incident's first 500 events. */
   readonly events: readonly number[];
 };
 
 const mostIncidents = 500;
-/** What was brought about takes so long to show at most, ms. */
+/** Maximum delay between a cause and its visible effect, in ms. */
 const causeReachMs = 30_000;
 const mostLookedAt = 1_000;
 
 /**
- * What is known so far, and what comes of one more event. An incident begins when a part's verdict leaves ok, at the first
- * sign of that which was told before, and takes in what is told of the part until the verdict is ok again; a sign that is
- * told late moves its beginning. `log`: the events so far, newest last, as far as they are kept. Pure; the same array when
- * nothing has changed.
+ * Applies one event to the list of incidents. An incident opens when a component's verdict leaves ok, is backdated to
+ * the first symptom logged before that, and collects the component's events until the verdict is ok again. A symptom
+ * that is reported late moves the start back. `log` holds the retained events, oldest first. The function is pure and
+ * returns the same array if nothing changed.
  */
 export function incidentsAfter(
   incidents: readonly Incident[],
@@ -72,11 +72,11 @@ export function incidentsAfter(
     const open = current.open.filter((part) => part !== sign.part);
     return replaced(incidents, index, open.length > 0 ? { ...noted, open } : closed({ ...noted, open }, event.at));
   }
-  // Nobody can look: that is the engine's incident.
+  // The component is unknown because the engine is unreachable, which the engine's incident already covers.
   if (sign.level === 'unknown' && sign.part !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0) {
     return incidents;
   }
-  // What the incident of another system waits for already is not split off: nobody would end it there.
+  // Do not split off a component that another system's incident already waits for, or that incident would never close.
   const isOthers = current !== undefined && current.system !== sign.part && !current.open.includes(sign.part);
   const own = isOthers && hasCause(incidents, event, sign.part, log);
   if (current === undefined || own) return opened(incidents, event, sign.part, log);
@@ -85,7 +85,7 @@ export function incidentsAfter(
   return replaced(incidents, index, dragged({ ...noted, open }, incidents));
 }
 
-/** The incidents that a log of events tells of; `from`: only those of its events on, on top of what is known. */
+/** Derives incidents from an event log. To continue from known incidents (`after`), pass the first new index as `from`. */
 export function incidentsOf(
   log: readonly StackEvent[],
   { after = [], from = 0 }: { readonly after?: readonly Incident[]; readonly from?: number } = {},
@@ -98,7 +98,7 @@ export function incidentsOf(
   return incidents;
 }
 
-/** The open incident that a part belongs to: its own, and for those who only serve another system, as Sentinels do, that one's. */
+/** Finds a component's open incident or, unless `strictly`, that of the system it serves (Redis for the Sentinels). */
 function indexOfOpen(incidents: readonly Incident[], part: Part, strictly: boolean): number {
   const own = incidents.findLastIndex(({ system, to }) => to === null && system === part);
   const served = strictly ? null : servedBy(part);
@@ -107,7 +107,7 @@ function indexOfOpen(incidents: readonly Incident[], part: Part, strictly: boole
     : incidents.findLastIndex(({ system, to }) => to === null && system === served);
 }
 
-/** In the order of their beginnings; what is dropped is the oldest that is over. */
+/** Replaces or appends an incident, keeping the list sorted by start. Over the limit, the oldest closed one is dropped. */
 function replaced(incidents: readonly Incident[], index: number, next: Incident): readonly Incident[] {
   const moved = incidents[index]?.from !== next.from;
   const all = index < 0 ? [...incidents, next] : incidents.with(index, next);
@@ -146,7 +146,7 @@ function opened(
   return replaced(incidents, -1, dragged(planned(incident, event, log), incidents));
 }
 
-/** What was told of the part shortly before, from the first sign that something was wrong; what we had done by then is not why. */
+/** Returns the component's recent events from the first symptom on, except our own changes that had already ended. */
 function earlier(
   incidents: readonly Incident[],
   event: StackEvent,
@@ -176,14 +176,14 @@ function earlier(
 const hasCause = (incidents: readonly Incident[], event: StackEvent, part: Part, log: readonly StackEvent[]): boolean =>
   earlier(incidents, event, part, log).some((one) => signOf(one).cause);
 
-/** No sign of an incident is older than the end of the one before; one that ends later is of before our clock was put back. */
+/** Returns the earliest allowed start: the end of the previous incident. Future ends (clock set back) are ignored. */
 function floorOf(incidents: readonly Incident[], part: Part, { seenAt }: StackEvent): number {
   return incidents.findLast(({ system, to }) => system === part && to !== null && to <= seenAt)?.to ?? 0;
 }
 
 /**
- * An open incident that an event belongs to. What is seen before the incident began is seen by a clock that was put back
- * meanwhile: it is moved along, as if nothing had passed since it was last told of.
+ * Corrects an open incident after the system clock was set back, which shows as an event seen before the incident's
+ * start. The incident is shifted as if no time had passed since its last event.
  */
 function byClockOf({ seenAt }: StackEvent, incident: Incident, log: readonly StackEvent[]): Incident {
   const { from, outageSince, events } = incident;
@@ -193,7 +193,7 @@ function byClockOf({ seenAt }: StackEvent, incident: Incident, log: readonly Sta
   return { ...incident, from: from - backMs, outageSince: outageSince === null ? null : outageSince - backMs };
 }
 
-/** Of a change of ours that is about no system in particular, as one of the profile. */
+/** Attributes an incident without a cause to a recent stack-wide change by paws-top, such as a profile change. */
 function planned(incident: Incident, event: StackEvent, log: readonly StackEvent[]): Incident {
   if (incident.cause !== null) return incident;
   const end = log.findLastIndex(({ id }) => id < event.id);
@@ -206,7 +206,7 @@ function planned(incident: Incident, event: StackEvent, log: readonly StackEvent
   return incident;
 }
 
-/** What it stands on may be why. */
+/** Attributes an incident without a cause to an ongoing outage of a system that it depends on. */
 function dragged(incident: Incident, incidents: readonly Incident[]): Incident {
   if (incident.cause !== null) return incident;
   const bases = basesOf(incident.system);

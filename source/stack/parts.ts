@@ -6,20 +6,20 @@ import { systemCalled, systems } from '../systems/systems.ts';
 
 const standsOn = (name: Name): readonly Part[] => (systems[name] as System).standsOn ?? [];
 
-/** What the member is called that takes a part's writes, `master`; null: it takes none. */
+/** Returns the role name of the member that accepts a component's writes, such as `master`; null if it accepts none. */
 export const takerOf = (part: Part): string | null => systemCalled(part)?.writes?.role ?? null;
 export const takesWrites = (part: Part): boolean => takerOf(part) !== null;
 
-/** What a part cannot do without; what is no member of anything may use them all. */
+/** Returns the systems that a component depends on. Containers that are not cluster members may depend on any system. */
 export const basesOf = (part: Part): readonly Part[] =>
   part === 'containers' ? systemNames : systemNames.flatMap((name) => (name === part ? standsOn(name) : []));
 
 /**
- * The system that a part is there for, as the Sentinels are for Redis: it takes no writes and passes none on, and that one
- * stands on it. null: its trouble is its own.
+ * Returns the system that a component only exists to support, as the Sentinels support Redis: the component neither
+ * accepts nor forwards writes, and that system depends on it. Returns null for a component that has its own incidents.
  */
 export const servedBy = (part: Part): Name | null =>
   systemCalled(part)?.writes === undefined ? (systemNames.find((name) => standsOn(name).includes(part)) ?? null) : null;
 
-/** Whether others elect who takes its writes. */
+/** Whether a supporting system, such as Sentinel, elects this component's leader. */
 export const isServed = (part: Part): boolean => basesOf(part).some((base) => servedBy(base) === part);

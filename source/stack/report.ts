@@ -3,28 +3,28 @@ import type { ContainerState, Health, System, Via } from '../base/topology.ts';
 import type { BySystem, Reports } from '../systems/systems.ts';
 import type { Stranded, Unhealed } from './snapshot.ts';
 
-/** The contract of `status --json`; also what the screen draws. Times in ms, sizes in bytes. */
+/** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
 
 export type Reason = {
   readonly system: System | 'containers' | 'engine';
   readonly member?: string;
-  /** Its cluster, where the system has several. */
+  /** The cluster name, if the system has several clusters. */
   readonly cluster?: string;
   readonly level: Level;
-  /** A sentence as a colleague would say it. */
+  /** A human-readable sentence. */
   readonly text: string;
-  /** What helps, where its clients are held up. */
+  /** A suggested fix, given when clients are blocked. */
   readonly mend?: string;
 };
 
-/** What every row carries beside its figures: how current it is, and why not. */
+/** Fields that every member row has besides its metrics: how fresh the data is, and the error if the probe failed. */
 export type RowReading = {
   readonly name: string;
   readonly reading: ReadingStatus;
   readonly ageMs: number | null;
   readonly error?: string;
-  /** Name of the container behind it, and the way it is reached. */
+  /** The name of the member's container, and the route by which the member is reached. */
   readonly container: string;
   readonly via: Via | null;
 };
@@ -32,9 +32,9 @@ export type RowReading = {
 export type ContainerRow = {
   readonly name: string;
   readonly service: string | null;
-  /** `api-2`, where the service is scaled. */
+  /** The replica name, such as `api-2`, if the service is scaled. */
   readonly replica?: string;
-  /** Where there are several. */
+  /** The host name, if the stack spans several hosts. */
   readonly host?: string;
   readonly id: string;
   readonly image: string;
@@ -63,7 +63,7 @@ export type EtcdRow = RowReading & {
   readonly term: number | null;
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
-  /** Entries behind the furthest member. */
+  /** Number of Raft entries behind the most advanced member. */
   readonly lag: number | null;
   readonly dbBytes: number | null;
   readonly alarms: readonly string[];
@@ -71,7 +71,7 @@ export type EtcdRow = RowReading & {
 };
 
 export type PatroniRow = RowReading & {
-  /** `leader`, `sync_standby`, `quorum_standby`, `replica`, `standby_leader`, or as the member says; null: unknown. */
+  /** `leader`, `sync_standby`, `quorum_standby`, `replica`, `standby_leader` or another reported role; null if unknown. */
   readonly role: string | null;
   readonly state: string | null;
   readonly timeline: number | null;
@@ -94,7 +94,7 @@ export type PatroniRow = RowReading & {
 
 export type RedisRow = RowReading & {
   readonly role: 'master' | 'slave' | null;
-  /** One of several that hold the same data; false: it stands alone. */
+  /** True if the server is part of a replication group; false if it is standalone. */
   readonly replicated: boolean;
   readonly offset: number | null;
   readonly lagBytes: number | null;
@@ -137,9 +137,9 @@ export type PatroniReport = {
   readonly writable: boolean | null;
   readonly timeline: number | null;
   readonly paused: boolean;
-  /** `off`, `on` or `quorum` as far as it can be told; null: unknown. */
+  /** The synchronous replication mode; null if unknown. */
   readonly syncMode: 'off' | 'on' | 'quorum' | null;
-  /** For so long no write of ours has been acknowledged, ms; absent: they are, or none is sent. */
+  /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
   readonly unwrittenMs?: number;
   readonly canLose: number;
   readonly members: readonly PatroniRow[];
@@ -149,9 +149,9 @@ export type RedisReport = {
   readonly verdict: Level;
   readonly masterName: string | null;
   readonly master: string | null;
-  /** Of a Redis Cluster, which has no one master: those that each have a part of the keys. */
+  /** Redis Cluster only, which has no single master: the masters of all shards. */
   readonly masters?: readonly string[];
-  /** For so long no write of ours has been acknowledged, ms; absent: they are, or none is sent. */
+  /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
   readonly unwrittenMs?: number;
   readonly canLose: number;
   readonly members: readonly RedisRow[];
@@ -159,25 +159,25 @@ export type RedisReport = {
 
 export type SentinelReport = {
   readonly verdict: Level;
-  /** `needed` declares o_down, `majority` elects. */
+  /** `needed` Sentinels must agree to declare o_down; `majority` Sentinels are required to elect a failover leader. */
   readonly quorum: QuorumReport & { readonly majority: number };
   readonly tilt: boolean;
   readonly members: readonly SentinelRow[];
 };
 
-/** One of several clusters of a system, with its part of the report as the system's own key has it of the first. */
+/** The report of one of a system's several clusters. The system's own key has the same shape, for the first cluster. */
 export type ClusterReport = {
   readonly [Kind in System]: { readonly system: Kind; readonly name: string } & Reports[Kind];
 }[System];
 
 export type HostRow = {
   readonly name: string;
-  /** Of its engine. */
+  /** State of the connection to the host's container engine. */
   readonly state: 'connected' | 'reconnecting';
   readonly error?: string;
-  /** Of this stack. */
+  /** Number of this stack's containers on the host. */
   readonly containers: number;
-  /** Every cluster would have, or elect, somebody who takes writes without it. */
+  /** True if every cluster would keep or elect a writable leader after losing this host. */
   readonly mayLose: boolean;
 };
 
@@ -193,12 +193,12 @@ export type Report = {
     readonly error?: string;
   };
   readonly containers: readonly ContainerRow[];
-  /** Absent where there is but one. */
+  /** Absent if there is only one host. */
   readonly hosts?: readonly HostRow[];
-  /** Clients that have not followed a change of leader; absent: none. */
+  /** Clients that are still connected to a former leader; absent if there are none. */
   readonly stranded?: readonly Stranded[];
   /** Faults and temporary changes whose undo has not been confirmed; absent: none. */
   readonly unhealed?: readonly Unhealed[];
-  /** Of the systems that have several here, all of them; absent where none has. */
+  /** All clusters of the systems that have more than one; absent if no system does. */
   readonly clusters?: readonly ClusterReport[];
 } & BySystem<Reports>;

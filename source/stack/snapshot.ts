@@ -6,7 +6,7 @@ import type { UsageClaim } from '../base/usage.ts';
 import type { HostView } from '../engine/types.ts';
 import type { BySystem, Members } from '../systems/systems.ts';
 
-/** One member and what was read of it. */
+/** A member and its latest probe result. */
 export type Probed<T> = {
   readonly name: string;
   readonly container: string;
@@ -18,14 +18,14 @@ export type Probed<T> = {
   readonly reading: Reading<T>;
 };
 
-/** A client that holds on to who led before, and has not found who leads now. */
+/** A client that is still connected to the former leader and has no connection to the current leader. */
 export type Stranded = {
   readonly client: string;
   readonly system: string;
   readonly connections: number;
   readonly member: string;
   readonly leader: string;
-  /** It was seen trying to write there. */
+  /** The client was seen trying to write to the former leader. */
   readonly writes?: true;
 };
 
@@ -42,16 +42,16 @@ export type EngineView = {
   readonly state: 'connected' | 'reconnecting';
   /** `Docker 20.10.24`, `Podman 5.2`; null before the first answer. */
   readonly version: string | null;
-  /** Since when it is so, epoch ms. */
+  /** When the engine entered this state, in epoch ms. */
   readonly since: number;
   readonly problem: Problem | null;
-  /** Each of several engines, as long as one of them answers. */
+  /** The state of each engine if there are several, as long as at least one responds. */
   readonly hosts?: readonly HostView[];
 };
 
 /**
- * Everything known at one moment: immutable, JSON-serialisable, without secrets. The screen draws it (through `report`),
- * `status --json` prints its report, a recording is a sequence of them. Of each system it has the members.
+ * Everything known at one moment: immutable, JSON-serialisable and free of secrets. The UI renders its `report`,
+ * `status --json` prints that report, and a recording is a sequence of snapshots. Each system's key holds its members.
  */
 export type Snapshot = {
   readonly schema: 1;
@@ -62,14 +62,14 @@ export type Snapshot = {
   readonly stack: string;
   readonly profile: string | null;
   readonly containers: readonly (Container & { readonly usage: Reading<UsageClaim> })[];
-  /** Absent: nobody, or nobody has looked. */
+  /** Absent if no client is stranded or the check has not run. */
   readonly stranded?: readonly Stranded[];
   /** Absent if there is none. */
   readonly unhealed?: readonly Unhealed[];
-  /** Absent where observe does not run. */
+  /** Absent if the `observe` monitoring containers are not running. */
   readonly graphs?: Graphs;
-  /** What the containers are called, by the addresses that members know their clients by. */
+  /** Maps client addresses, as the members report them, to container names. */
   readonly clients?: Readonly<Record<string, string>>;
-  /** What becomes of our own writes; absent where none is sent. */
+  /** Results of the heartbeat writes; absent if none are sent. */
   readonly heartbeat?: { readonly [Kind in System]?: Beat };
 } & BySystem<Members>;

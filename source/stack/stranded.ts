@@ -8,7 +8,7 @@ export const strandedKey = ({ system, member, client }: Stranded): string => `${
 
 const short = (name: string): string => clip(name, 80);
 
-/** `backend still has 3 connections to patroni1, and none to patroni2, which leads`; one for each pair of members. */
+/** One message per pair of members: `backend still has 3 connections to patroni1, and none to patroni2, which leads`. */
 export const strandedWords = (stranded: readonly Stranded[]): readonly string[] =>
   [...Map.groupBy(stranded, ({ member, leader }) => `${member}, and none to ${leader}, which leads`)].map(
     ([where, of]) => {
@@ -20,7 +20,7 @@ export const strandedWords = (stranded: readonly Stranded[]): readonly string[] 
     },
   );
 
-/** The stack is as well as before: it is a client that has to be mended. */
+/** These reasons have the level ok, because the stack is healthy and it is the client that needs fixing. */
 export const strandedReasons = ({ stranded = [] }: Snapshot): readonly Reason[] =>
   [...Map.groupBy(stranded, ({ system }) => system)].flatMap(([system, of]) =>
     strandedWords(of).map((text) => because(system as Name, 'ok', null, text)),

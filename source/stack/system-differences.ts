@@ -10,12 +10,12 @@ import type { Difference } from './differences.ts';
 import type { Report, RowReading } from './report.ts';
 
 type SystemReport = Reports[Name];
-/** Of each cluster the last report that knew how it was. */
+/** For each cluster, the last report in which its state was known. */
 export type KnownSystems = { readonly [cluster: string]: SystemReport };
 
 type One = { readonly key: string; readonly system: Name; readonly cluster: string; readonly report: SystemReport };
 
-/** Every system, or each of its clusters; what holds one apart from the others is the same in each report. */
+/** Lists every system, or each of its clusters, with a key that is stable across reports. */
 const each = (report: Report): readonly One[] =>
   systemNames.flatMap((system) =>
     clustersIn(report, system).map(({ name, report: own }) => ({
@@ -26,7 +26,7 @@ const each = (report: Report): readonly One[] =>
     })),
   );
 
-/** What is known with one more report: of a system that cannot tell, what it told before. */
+/** Updates the last known reports. A cluster whose state is now unknown keeps its previous report. */
 export const knownSystems = (next: Report, before: KnownSystems = {}): KnownSystems =>
   Object.fromEntries(
     each(next).flatMap(({ key, report: now }) => {
@@ -36,13 +36,14 @@ export const knownSystems = (next: Report, before: KnownSystems = {}): KnownSyst
     }),
   );
 
-/** Whether it takes writes may be unknown for a moment in a report that knows the rest. */
+/** Keeps the last known `writable`, which can be briefly unknown while the rest of the report is known. */
 const writableOf = (now: Shape['report'], last: Shape['report'] | undefined) =>
   now.writable === null && last?.writable != null ? { writable: last.writable } : {};
 
 /**
- * What changed inside the systems: leaders, quorums, members, roles. Who answers is always told; the rest only of what is
- * known, against what was known last. A system that came or went says nothing here.
+ * Lists changes within the systems: leaders, quorums, members and roles. Changes in responsiveness are always reported;
+ * the others only if the current state is known, compared with the last known state. Added or removed systems are
+ * skipped.
  */
 export function systemDifferences(previous: Report, next: Report, known: KnownSystems): Difference[] {
   const before = new Map(each(previous).map((one) => [one.key, one.report]));
@@ -65,7 +66,7 @@ const hasRenamedMember = (old: Shape['report'], now: Shape['report']): boolean =
     old.members.some((was) => container !== '' && was.container === container && was.name !== name),
   );
 
-/** Its facts are not those of the other clusters. */
+/** Scopes a difference to one cluster, so that its facts do not collide with those of other clusters. */
 function within(cluster: string, { fact, implies, text, subject, ...difference }: Difference): Difference {
   const own = (one: Fact): Fact => ({ ...one, topic: `${one.topic}@${cluster}` });
   return {
@@ -77,13 +78,13 @@ function within(cluster: string, { fact, implies, text, subject, ...difference }
   };
 }
 
-/** Nobody answers, or those who do cannot tell; a system that is certain to be down is known. */
+/** Whether no member responds or the responding ones cannot determine the state. A system that is down counts as known. */
 const isUnknown = (report: Shape['report']): boolean =>
   report.verdict === 'unknown' ||
   (report.verdict !== 'down' && report.members.every((row) => row.reading !== 'ok')) ||
   ('writable' in report && 'leader' in report && report.leader === null && report.writable === null);
 
-/** Members that fell silent or answer again. A stopped container has its own event, so `absent` adds nothing. */
+/** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */
 function answers(source: Name, old: readonly RowReading[], now: readonly RowReading[]): Difference[] {
   return pairs(old, now).flatMap(({ was, is }) => {
     const silent = was.reading === 'failed' || was.reading === 'absent';

@@ -8,7 +8,7 @@ import type { Level, Report } from './report.ts';
 
 const parts: readonly Part[] = ['engine', ...systemNames, 'containers'];
 
-/** How good or bad news of a level are. */
+/** Maps a verdict level to the severity of its event. */
 export const moods: Readonly<Record<Level, StackEvent['level']>> = {
   ok: 'good',
   degraded: 'warning',
@@ -16,24 +16,25 @@ export const moods: Readonly<Record<Level, StackEvent['level']>> = {
   unknown: 'warning',
 };
 
-/** How the parts were when that was known last. */
+/** The last known verdict level of each component. */
 export type KnownLevels = Readonly<Partial<Record<Part, Level>>>;
 
-/** What is known with one more report: where nobody can say anything of them, the parts are as they were. */
+/** Updates the last known levels. While the engine is unreachable, the other components keep their previous level. */
 export function knownLevels(next: Report, before: KnownLevels | null = null): KnownLevels {
   const levels = levelsOf(next);
   return before !== null && isBlind(next) ? { ...before, engine: levels.engine ?? 'unknown' } : levels;
 }
 
 /**
- * How the verdict has changed: a line for each part (fact `verdict.PART`; null: it was not well, and has left the stack), and
- * one for the whole (fact `verdict`) where no line of a part says the same. `whole` tells of the whole either way.
+ * Lists verdict changes: one per component (fact `verdict.PART`; null if an unhealthy component left the stack), and
+ * one for the whole stack (fact `verdict`) unless a component's change is identical. In both cases `whole` carries the
+ * stack's level.
  */
 export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): Difference[] {
   const is = levelsOf(next);
   const blind = isBlind(next);
   const changed = parts.flatMap((part) => {
-    // What is not there any more ails nobody.
+    // A component that was removed counts as ok.
     const [from, to] = [was[part], is[part] ?? 'ok'];
     return from === undefined || from === to || (blind && part !== 'engine') ? [] : [{ part, from, to }];
   });
@@ -41,7 +42,7 @@ export function verdictDifferences(previous: Report, next: Report, was: KnownLev
   const moved = previous.verdict.level !== whole;
   const [only] = changed;
   const same = moved && changed.length === 1 && only?.from === previous.verdict.level && only.to === whole;
-  // What gets worse comes first, so that who looks at several of them never finds all well in between.
+  // Emit degradations before recoveries, so that a consumer never sees an all-healthy state between them.
   const inOrder = [...changed.filter(({ to }) => to !== 'ok'), ...changed.filter(({ to }) => to === 'ok')];
   return [
     ...inOrder.map(({ part, from, to }) => ({
@@ -52,7 +53,7 @@ export function verdictDifferences(previous: Report, next: Report, was: KnownLev
   ];
 }
 
-/** What is shown is from before the engine went away. */
+/** Whether the engine is unreachable and is the only reason given, so the displayed data is stale. */
 const isBlind = ({ verdict, engine }: Report): boolean =>
   engine.state === 'reconnecting' && verdict.reasons.every(({ system }) => system === 'engine');
 

@@ -5,10 +5,10 @@ import { systemNames } from '../systems/by-system.ts';
 import type { Level, Reason } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/** Without the engine, what is older than this many intervals says nothing of now. */
+/** While the engine is unreachable, readings older than this many poll intervals are stale. */
 const oldAfter = 3;
 
-/** The verdict on the whole, worst reason first. What the containers' engine cannot tell is unknown, not down. */
+/** Returns the overall verdict, worst reason first. If the container engine cannot be queried, it is unknown, not down. */
 export function verdictOf(
   snapshot: Snapshot,
   reasons: readonly Reason[],
@@ -24,11 +24,11 @@ export function verdictOf(
   return { level: worst(all), reasons: all };
 }
 
-/** Members may be known without containers. */
+/** Whether there is anything to monitor. Members can exist without containers. */
 export const isWatched = (snapshot: Snapshot): boolean =>
   snapshot.containers.length > 0 || systemNames.some((system) => (snapshot[system]?.length ?? 0) > 0);
 
-/** The engine is away, and so long that the readings are from before: nothing can be said of now. */
+/** Whether the engine is unreachable and all readings are too old to describe the current state. */
 export const isOld = (snapshot: Snapshot): boolean =>
   snapshot.engine.state === 'reconnecting' && snapshot.at - lastAnswer(snapshot) > oldAfter * snapshot.intervalMs;
 
@@ -41,7 +41,7 @@ function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
   const { engine } = snapshot;
   const message = engine.problem === null ? null : plain(engine.problem.message);
   if (engine.state === 'connected') {
-    // A mistake in the user's file is the whole reason.
+    // For an error in the user's file, the message alone is the reason.
     const text = engine.problem?.kind === 'usage' ? `${message}` : `the containers cannot be surveyed: ${message}`;
     return message === null ? null : because('engine', 'unknown', null, text);
   }
@@ -55,7 +55,7 @@ function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
 
 const order: readonly Reason['system'][] = ['engine', ...systemNames, 'containers'];
 
-/** Worst first, then in the order of the systems; what was said already is left out. */
+/** Removes duplicate reasons and sorts the rest by severity, worst first, then by system. */
 function sortReasons(reasons: readonly Reason[]): readonly Reason[] {
   const said = new Set<string>();
   return reasons

@@ -26,83 +26,83 @@ import type { Shapes } from './systems.ts';
 export type Tell = (push: Push) => void;
 type Ways = readonly Access[];
 
-/** The types of one system: those of snapshot, report, claims and figures are mapped over the list. */
+/** The types specific to one system. The snapshot, report, status and metric types are mapped from those of all systems. */
 export type Shape = {
-  /** What members answer, by question. The first has the name of the system, and is the member's `reading`. */
+  /** Result types by probe name. The first probe is named after the system and provides the member's `reading`. */
   readonly claims: object;
-  /** Its part of the report, as `status --json` prints it. */
+  /** The system's part of the report, as printed by `status --json`. */
   readonly report: {
     readonly verdict: Level;
-    /** Left out: it is as long as somebody leads. */
+    /** If omitted, the system counts as writable whenever it has a leader. */
     readonly writable?: boolean | null;
     readonly members: readonly RowReading[];
   };
-  /** What those who stand on it are told beside its report. */
+  /** Extra data passed to dependent systems along with the report. */
   readonly tells?: unknown;
-  /** What only the doctor reads of a member. */
+  /** Details of a member that only the doctor reads. */
   readonly examined?: object;
 };
 
 /**
- * What a system is to everybody else. A part is here if two systems need it. What takes a client library is a function that
- * loads it when the first member is there.
+ * The interface that every monitored system implements. A feature belongs here once two systems need it. Features that
+ * need a client library are functions that load it lazily, when the first member appears.
  */
 export type System<S extends Shape = Shape> = {
-  /** As people write it: `Patroni`. */
+  /** The display name, such as `Patroni`. */
   readonly title: string;
-  /** What it is called where room is scarce; left out: as in the list. */
+  /** An abbreviation for narrow layouts. Defaults to the system's key in `systems`. */
   readonly short?: string;
-  /** How its members are recognised and reached. */
+  /** How to recognize the system's members and connect to them. */
   readonly find: Finding;
-  /** Those without which it cannot work, or not fail over: judged first, and handed on. */
+  /** The systems that this one needs to work or to fail over. They are assessed first and their results passed to `judge`. */
   readonly standsOn?: readonly Name[];
-  /** Those that the stack has of it, by name; left out: there is only ever one. Pure. */
+  /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot): readonly Cluster[];
-  /** One cluster's part of the report, and why it is not ok; null: the stack has none. Pure. */
+  /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
   judge(snapshot: Snapshot, below: Below): Judged<S> | null;
-  /** How many of its members may be lost at once, and it still takes or answers what it is there for; left out: nobody counts on that. */
+  /** How many members can fail at once without an outage. Omit it if failure tolerance does not apply to the system. */
   canLose?(report: S['report']): number;
-  /** Who leads; null: nobody does now; left out: nobody ever does. */
+  /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
   leader?(report: S['report']): string | null;
-  /** What happened between two of its reports; who answers is told for all systems alike. */
+  /** Lists the changes between two reports. Changes in member reachability are handled generically for all systems. */
   changes(old: S['report'], now: S['report']): readonly Difference[];
-  /** Its part of what `status` prints. */
+  /** The system's section in the output of `status`. */
   readonly status: () => Promise<StatusPart<S['report']>>;
-  /** What an answer to one of its own questions, `etcd.leader`, says to incidents. */
+  /** Interprets one of the system's own facts, such as `etcd.leader`, for incident tracking. */
   means?(fact: Fact): Meaning;
-  /** What it remembers of the time before we watched, by its own clock. */
+  /** Events from before monitoring began, taken from the system's own history and timed by its own clock. */
   readonly remembers?: (snapshot: Snapshot) => readonly Told[];
-  /** What is kept of each member over time, in the order of its graphs. */
+  /** The metrics recorded for each member, in graph order. */
   readonly figures: readonly FigureOf<S['report']['members'][number]>[];
-  /** Fields of its report beside those that are another one each time somebody looks, and so no news. */
+  /** Additional report fields that change on every poll and therefore do not count as a change of state. */
   readonly counters?: readonly string[];
-  /** Its place on the screen; left out: in that of another. */
+  /** The system's pane on the screen. Omit it if the system is shown in another system's pane. */
   readonly pane?: SystemPane;
   readonly hearsay?: Hearsay;
-  /** What a member is asked: opens a probe, which connects at the first ask. `deadlineMs` holds for each. */
+  /** Probe factories by name. A probe connects on its first query, and its timeout applies to each query. */
   readonly probes: { readonly [Question in keyof S['claims']]: () => Promise<Open<S['claims'][Question]>> };
-  /** What its clients do at a member. */
+  /** Inspects client activity on a member. */
   readonly clients?: () => Promise<Clients>;
-  /** Whether another member has ever led; left out: clients need not follow who does. */
+  /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasMoved?: (snapshot: Snapshot) => boolean;
-  /** What it tells by itself, for as long as the timeline goes on. `attend`: something may have happened to those who push nothing. */
+  /** Subscribes to the system's events for the timeline. It calls `attend` when systems without push events may have changed. */
   readonly keep?: (tell: Tell, attend: () => void) => Promise<Keeper>;
-  /** Who notices and who is elected, as it tells it itself: the clock of a drill. */
+  /** Subscribes to the system's own failure detection and election events, which provide the timing of a drill. */
   readonly clock?: (ways: Ways, tell: Tell) => Promise<{ close(): void }>;
-  /** Its answers may tell of what a member had heard by so long before, ms; `of`: from whom, where they are asked too. */
+  /** A member's answers can be up to `ms` out of date. `of` names the source of that information, if it is also polled. */
   readonly belated?: { readonly ms: number; readonly of?: Name };
-  /** Of a system that takes writes, or of a proxy: what a drill measures. */
+  /** How a drill measures writes. Set for systems that accept writes and for proxies. */
   readonly writes?: Writes | Passing;
-  /** What can be done to it, and what its clients notice of that. */
+  /** The actions available for the system, and their impact on its clients. */
   readonly operations: () => Promise<Operations>;
   readonly doctor?: () => Promise<Examination<NonNullable<S['examined']>>>;
-  /** Faults that are requests to it, by the names that journals and drill files have. */
+  /** Faults that are injected by a request to the system, keyed by the names used in journals and drill files. */
   readonly requests?: Readonly<Record<string, Request>>;
-  /** Puts right what a change of it that was cut short has left, as the journal has it, `redis-settle`; a sentence, null: all was right. */
+  /** Cleans up an interrupted change from its journal entry (`redis-settle`). Returns a summary, or null if nothing was wrong. */
   readonly settle?: (undo: never, ways: Ways) => Promise<string | null>;
   /** Runs the journal's `SystemUndo` steps, by their `action`. */
   readonly undo?: Readonly<Record<string, () => Promise<RunUndo>>>;
-  /** Who can be meant by a drill, what can be broken, and what is predicted of that. */
+  /** The system's drill targets, drill definitions and downtime predictions. */
   readonly drills?: () => Promise<Breakable>;
 };
 
@@ -115,35 +115,35 @@ export type RunUndo = (
   context: { readonly engine: Engine; readonly access: Ways },
 ) => Promise<string | null>;
 
-/** Where a drill writes, and what it is held to. */
+/** Defines how a drill writes to a system and which targets the system must meet. */
 export type Writes = {
   readonly through?: undefined;
-  /** What the member is called that takes them. */
+  /** The name of the role that accepts writes. */
   readonly role: string;
-  /** What takes them, where its title does not say that. */
+  /** The name of the component that accepts writes, if it differs from the system's title. */
   readonly taker?: string;
   readonly ledger: () => Promise<(ways: Ways, run: string) => LedgerStore>;
-  /** The longest that writes may be out, ms, and whether none that was acknowledged may be lost. */
+  /** The maximum allowed write downtime in ms. `loss` specifies whether acknowledged writes may be lost. */
   readonly targetMs: number;
   readonly loss: Expectation['loss'];
-  /** A write a second in place, and a single one that leaves nothing. */
+  /** `beat` overwrites one value every second; `prove` makes a single test write that leaves no data behind. */
   readonly beat?: () => Promise<OpenBeatLine>;
   readonly prove?: () => Promise<OpenProof>;
 };
 
 /**
- * A proxy: where a drill measures the system behind it, it also writes through it, is held to the same, and has an entry of its
- * own: the outage as clients see it.
+ * Defines writes through a proxy. A drill that measures the backend system also writes through the proxy, applies the
+ * same targets, and reports a separate result: the downtime as clients see it.
  */
 export type Passing = {
-  /** The system that takes the writes in the end. */
+  /** The backend system that ultimately accepts the writes. */
   readonly through: string;
   /**
-   * The ways to that system that lead through its members, as if each was one of those behind; without one that passes no writes on.
-   * `direct`: the ways past it, with the credentials that a client has.
+   * Returns connections to the backend through each proxy, as if the proxy were a backend member. Proxies that forward
+   * no writes are omitted. `direct` has the connections that bypass the proxy, with a client's credentials.
    */
   readonly ways: (proxies: readonly Asked[], direct: Ways) => Promise<Ways>;
-  /** What is predicted of the system behind, and what its own checks and retries add; left out: nothing. */
+  /** Adds the delay of the proxy's health checks and retries to the backend's prediction. If omitted, nothing is added. */
   readonly predict?: (question: Question, behind: Prediction) => Prediction;
   readonly role?: undefined;
   readonly ledger?: undefined;
@@ -152,37 +152,37 @@ export type Passing = {
 };
 
 export type Meaning = {
-  /** Whom it is about; left out: itself. */
+  /** The system that the fact is about. Defaults to the system that reported it. */
   readonly of?: Name;
-  /** Somebody has noticed that who led is gone; another leads. */
+  /** `detected`: the loss of the leader has been noticed. `elected`: a new leader has taken over. */
   readonly detected?: boolean;
   readonly elected?: boolean;
-  /** Whether its writes are taken from now on. */
+  /** Whether the system accepts writes from now on. */
   readonly taken?: boolean;
 };
 
 export type Judged<S extends Shape = Shape> = {
   readonly report: S['report'];
   readonly reasons: readonly Reason[];
-  /** Of several clusters the reports of the others, for a system that stands on all of them. */
+  /** If there are several clusters, the reports of the other ones, for a system that depends on all of them. */
   readonly others?: readonly S['report'][];
   readonly tells?: S['tells'];
 };
-/** What was found of those on which it stands; null: the stack has none. */
+/** The assessments of the systems that a system depends on. An entry is null if the stack lacks that system. */
 export type Below = { readonly [Kind in Name]?: Judged<Shapes[Kind]> | null };
 
-/** A fault that is a request to the system itself, or that only it knows how to commit. */
+/** A fault that is injected by a request to the system itself, or that only that system's module can inject. */
 export type Request = {
-  /** A sentence; `who`: one or several members. */
+  /** Describes the fault in one sentence, given the names of the affected members. */
   readonly does: (who: string) => string;
-  /** Its answer has an `at`, when it took effect, by this clock; left out: it begins when it is asked for. */
+  /** The clock of the result's `at`, the time when the fault took effect. If omitted, the fault starts with the request. */
   readonly dated?: 'ours' | 'engine';
-  /** Another member is to lead. */
+  /** The fault moves leadership to another member. */
   readonly handsOver?: true;
-  /** Who led lives on, unaware, and may still take writes. */
+  /** The old leader keeps running, unaware of the change, and may still accept writes. */
   readonly leavesOldPrimary?: true;
   readonly run: (target: Target, ground: RequestGround) => Promise<unknown>;
-  /** What is to be put right if it is cut short; known before anything is asked. */
+  /** The undo steps to run if the fault is interrupted. They are determined before the request is sent. */
   readonly undo?: (target: Target, ground: RequestGround) => Promise<readonly Undo[]>;
 };
 export type RequestGround = {
@@ -194,14 +194,14 @@ export type RequestGround = {
 
 export type Open<Claim> = (way: Access, deadlineMs: number) => Probe<Claim>;
 
-/** A member that runs, and how to ask it what only the doctor wants to know. */
+/** A running member, with the engine and connection needed for further queries such as the doctor's. */
 export type Asked = { readonly engine: Engine; readonly access: Access; readonly details: ContainerDetails };
 /** `details` is null for a member that is known by its address only. */
 export type ExaminedMember = Omit<Asked, 'details'> & { readonly details: ContainerDetails | null };
 
 export type Examination<Facts extends object> = {
   readonly checks: readonly Check[];
-  /** Left out: what is seen anyway is enough. null: nothing could be had, which `unread` says. `among`: all of the system that are asked. */
+  /** Reads extra facts; omit it if the snapshot suffices. Null if unreadable (see `unread`). `among`: all examined members. */
   read?(
     asked: ExaminedMember,
     round: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: Unread },
@@ -210,7 +210,7 @@ export type Examination<Facts extends object> = {
 
 export type Keeper = {
   follow(ways: Ways): void;
-  /** It is asked more often for a while. */
+  /** Polls the system more often for a while. */
   attend?(): void;
   close(): void;
 };

@@ -9,12 +9,12 @@ import { redis } from './redis/redis.ts';
 import { sentinel } from './redis/sentinel/sentinel.ts';
 import type { Shape, System } from './system.ts';
 
-/** Whose keys every report and recording has, with null where the stack has none. */
+/** The systems whose keys appear in every report and recording, with the value null if the stack lacks them. */
 export const always = { etcd, patroni, redis, sentinel };
-/** THE list, in the order of everything that lists them. The key of a further system is only where the stack has one. */
+/** The registry of all systems, in display order. Systems outside `always` get a report key only if the stack has them. */
 export const systems = { ...always, haproxy, pgbouncer };
 
-/** The same for who has only a name. */
+/** Looks up a system by name. */
 export const systemCalled = (name: string): System | undefined => (systems as Readonly<Record<string, System>>)[name];
 
 export const systemTitle = (name: string): string => systemCalled(name)?.title ?? name;
@@ -22,12 +22,12 @@ export const systemTitle = (name: string): string => systemCalled(name)?.title ?
 type ShapeOf<Entry> = Entry extends System<infer S> ? S : never;
 export type Shapes = { readonly [Kind in Name]: ShapeOf<(typeof systems)[Kind]> };
 
-/** What is had of each system, under the keys that reports and recordings have. */
+/** One value per system, under the keys used in reports and recordings. */
 export type BySystem<Of extends Record<Name, unknown>> = {
   readonly [Kind in keyof typeof always]: Of[Kind] | null;
 } & { readonly [Kind in Exclude<Name, keyof typeof always>]?: Of[Kind] };
 
-/** A member with what it answered: its own question as `reading`, the others by their names. */
+/** A member with its probe results: the main probe as `reading`, and the others under their own names. */
 type Watched<Kind extends string, S extends Shape> = Probed<S['claims'][Kind & keyof S['claims']]> & {
   readonly [Question in Exclude<keyof S['claims'], Kind>]: Reading<S['claims'][Question]>;
 };
@@ -35,5 +35,5 @@ export type Members = { readonly [Kind in Name]: readonly Watched<Kind, Shapes[K
 export type Reports = { readonly [Kind in Name]: Shapes[Kind]['report'] };
 
 type AllOf<One> = (One extends unknown ? (one: One) => void : never) extends (all: infer All) => void ? All : never;
-/** What members answer, by question. */
+/** The result types of all systems' probes, by probe name. */
 export type Claims = AllOf<Shapes[Name]['claims']>;

@@ -1,21 +1,18 @@
 import { paintLine, type Spans, span, spansWidth } from './spans.ts';
 import type { Theme } from './theme.ts';
 
-/**
- * How a pane is set off: `boxed` where there is room, `ruled` (a title line, nothing else) where every line counts.
- */
+/** A pane's border: `boxed` if there is room, or `ruled` (only a title line) if lines are scarce. */
 export type Frame = 'boxed' | 'ruled';
 
-/** Columns and lines that a frame leaves for what is inside. */
+/** Returns the columns and lines available inside a frame. */
 export const insideOf = (frame: Frame, columns: number, lines: number) =>
   frame === 'boxed'
     ? { columns: columns - 4, lines: Math.max(0, lines - 2) }
     : { columns: columns - 2, lines: Math.max(0, lines - 1) };
 
 /**
- * A pane's lines: title left and facts after it in the top line, the painted content inside (each exactly as wide as
- * `insideOf` says), `corner` right in the top line. Exactly `lines` long. `gutter`: for each line of the content the one
- * column before it, where that is not blank.
+ * Renders a pane as exactly `lines` lines, with `title` at the top left and `corner` at the top right. Content lines
+ * must be painted to the exact width from `insideOf`. `gutter` optionally gives the one character before each line.
  */
 export function frameLines(
   options: {
@@ -56,7 +53,7 @@ function topLine(
 ): string {
   const room = columns - 2;
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
-  // The corner tells of what is hidden, so the title gives way, and one stroke of the rule always shows.
+  // The corner indicates hidden content, so truncate the title instead, and always show one character of the rule.
   const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - spansWidth(end) - 1));
   const rule = room - titleRoom - spansWidth(end);
   return [

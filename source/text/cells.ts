@@ -1,11 +1,11 @@
 import { width } from '../base/format.ts';
 
-/** One column for each of its UTF-16 units. */
+/** Matches printable ASCII, where each UTF-16 code unit takes one column. */
 const narrow = /^[ -~]*$/;
 
 /**
- * Where so many columns of a harmless text (see logs/harmless.ts) end, from an index on, and how many of them it fills: one
- * less where a character of two would not fit. Costs as much as there are columns.
+ * Fits sanitized text (see logs/harmless.ts), from index `from`, into `columns`. Returns the end index and the columns
+ * used, which is one fewer if a double-width character does not fit. Takes time proportional to `columns`.
  */
 export function within(text: string, from: number, columns: number): { readonly to: number; readonly used: number } {
   const whole = text.slice(from, from + columns + 1);
@@ -25,7 +25,7 @@ export function within(text: string, from: number, columns: number): { readonly 
   return { to, used };
 }
 
-/** Columns that a harmless text takes, character by character: nothing in it is joined. */
+/** Returns the display width of sanitized text, summed per code point; sanitized text has no joined sequences. */
 export const columnsIn = (text: string): number =>
   narrow.test(text) ? text.length : within(text, 0, Number.MAX_SAFE_INTEGER).used;
 
@@ -35,7 +35,7 @@ function columnsOf(code: number): number {
   if (code < 0x300) return 1;
   if ((code >= 0x3041 && code <= 0x3096) || (code >= 0x30a0 && code <= 0x30ff)) return 2;
   if ((code >= 0x4e00 && code <= 0x9fff) || (code >= 0xac00 && code <= 0xd7a3)) return 2;
-  // Vowels and finals of Hangul stand in the cell of the consonant before them.
+  // Hangul vowels and final consonants share the cell of the preceding consonant.
   if (code >= 0x1160 && code <= 0x11ff) return 0;
   const told = known.get(code);
   if (told !== undefined) return told;

@@ -1,14 +1,14 @@
-/** What a filter keeps, and what is wrong with it if it was meant as a regular expression and is none. */
+/** A text filter. `problem` is the error message if the input looks like a regular expression but is invalid. */
 export type Filter = { readonly matches: (text: string) => boolean; readonly problem: string | null };
 
 const everything: Filter = { matches: () => true, problem: null };
 const metacharacters = /[\\^$.|?*+()[\]{}]/;
 
-/** What a filter keeps of things; their texts are made only where there is something to match. */
+/** Returns the items that match the filter. `textOf` is not called if the filter is empty. */
 export const keep = <T>(filter: Filter, things: readonly T[], textOf: (thing: T) => string): readonly T[] =>
   filter === everything ? things : things.filter((thing) => filter.matches(textOf(thing)));
 
-/** A filter as typed: part of the text in any case, or a regular expression where it reads like one and is valid. */
+/** Builds a case-insensitive substring filter. Input that is a valid regular expression is also matched as one. */
 export function filterFor(typed: string): Filter {
   if (typed === '') return everything;
   const wanted = typed.toLowerCase();
@@ -23,7 +23,7 @@ export function filterFor(typed: string): Filter {
   }
 }
 
-/** How well typed letters match a name, all in order but not side by side: higher is better, null is not at all. */
+/** Scores how well the typed letters match a name as a subsequence. Higher is better; null means no match. */
 export function fuzzyScore(typed: string, name: string): number | null {
   const letters = name.toLowerCase();
   let score = 0;

@@ -2,7 +2,7 @@ import type { Dot } from './graph.ts';
 
 const bars = [...' ▁▂▃▄▅▆▇█'];
 
-/** Bars up to the mean, in eighths of a line: for terminals without braille. A value of nothing is the thinnest bar. */
+/** Draws the means as bars in eighths of a line, for terminals without braille. Zero is drawn as the thinnest bar. */
 export function blockCells(dots: readonly Dot[], lines: number): readonly string[] {
   const eighths = dots.map((dot) => (dot === null ? 0 : Math.max(1, Math.round(dot.mean * lines * 8))));
   return Array.from({ length: lines }, (_, line) => {

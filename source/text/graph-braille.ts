@@ -9,8 +9,8 @@ const bits = [
 ] as const;
 
 /**
- * A line of dots, two in each cell's width and four in its height. Each stands from the least to the most that was read in
- * its time, so that neither a spike nor a dip of a second is lost; the next one begins where it ends. Values are shares of
+ * Draws a line graph in braille, with 2 × 4 dots per cell. Each dot column spans the minimum to the maximum of its
+ * interval, so that short spikes and dips stay visible, and connects to the previous column. Values are fractions of
  * the height.
  */
 export function brailleCells(dots: readonly Dot[], lines: number): readonly string[] {
@@ -32,6 +32,6 @@ export function brailleCells(dots: readonly Dot[], lines: number): readonly stri
     }
     before = { low, high };
   }
-  // A blank and not the pattern without dots, which some fonts draw.
+  // Use a space instead of the empty braille pattern, which some fonts draw visibly.
   return cells.map((row) => [...row].map((cell) => (cell === 0 ? ' ' : String.fromCharCode(0x2800 + cell))).join(''));
 }

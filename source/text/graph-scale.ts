@@ -1,16 +1,16 @@
-/** The ends of a graph's axis. */
+/** The bounds of a graph's vertical axis. */
 export type Scale = { readonly bottom: number; readonly top: number };
 
 export type ScaleOptions = {
-  /** Goes at least so far up, or, of a level, from end to end. */
+  /** The minimum top of the axis or, if `level` is set, the minimum range of the axis. */
   readonly floor: number;
-  /** Begins near the lowest value and not at 0. */
+  /** Whether the axis starts near the lowest value instead of at 0. */
   readonly level: boolean;
-  /** Sizes are written in powers of two. */
+  /** Whether to round to powers of two, as for byte sizes. */
   readonly binary: boolean;
 };
 
-/** Ends that read well around what was read, and that stay the same while that changes a little. */
+/** Returns round axis bounds that enclose the values and stay stable when the values change slightly. */
 export function scaleFor(lowest: number, highest: number, { floor, level, binary }: ScaleOptions): Scale {
   const roundUp = binary ? upToTwo : upToTen;
   if (!level) return { bottom: 0, top: roundUp(Math.max(floor, highest)) };
@@ -19,7 +19,7 @@ export function scaleFor(lowest: number, highest: number, { floor, level, binary
   return { bottom, top: Math.max(bottom + step, Math.ceil(highest / step) * step) };
 }
 
-/** Powers of two, and what lies half way. */
+/** Rounds up to a power of two or to 1.5 times a power of two. */
 function upToTwo(value: number): number {
   const unit = 2 ** Math.floor(Math.log2(value));
   return ([1, 1.5].find((factor) => value <= factor * unit) ?? 2) * unit;

@@ -3,12 +3,12 @@ import { blockCells } from './graph-blocks.ts';
 import { brailleCells } from './graph-braille.ts';
 import { type Scale, type ScaleOptions, scaleFor } from './graph-scale.ts';
 
-/** What was read in one column of dots: the least, the most and the mean; null: nothing. */
+/** The minimum, maximum and mean of the samples in one column of dots; null if there are no samples. */
 export type Dot = { readonly least: number; readonly most: number; readonly mean: number } | null;
 
-/** A graph as text, and what it shows. Values are as they were read. */
+/** A graph rendered as text, with its scale and value range in the original units. */
 export type Plot = {
-  /** From the top, each exactly as wide as asked. */
+  /** The lines from top to bottom, each exactly `columns` wide. */
   readonly rows: readonly string[];
   readonly scale: Scale;
   readonly lowest: number;
@@ -19,14 +19,14 @@ export type PlotOptions = ScaleOptions & {
   readonly columns: number;
   readonly lines: number;
   readonly spanMs: number;
-  /** Lines of braille dots, or bars where there are none. */
+  /** Whether to draw a line of braille dots instead of block bars. */
   readonly braille: boolean;
 };
 
-/** A history's array is replaced when a point is added, so what was drawn of one stays right. */
+/** Render cache. The points array is replaced whenever a point is added, so entries never go stale. */
 const drawn = new WeakMap<Graph['points'], Map<string, Plot>>();
 
-/** A graph in so many columns and lines, a gap where nothing was read; null where nothing was at all. */
+/** Renders a graph at the given size, with gaps for missing samples. Returns null if there are no samples at all. */
 export function plot(graph: Graph, options: PlotOptions): Plot | null {
   const { columns, lines, spanMs, braille, floor, level, binary } = options;
   const key = [columns, lines, spanMs, braille, floor, level, binary].join();
@@ -44,7 +44,7 @@ function plotted({ points, stepMs, to }: Graph, options: PlotOptions): Plot | nu
   const highest = values.reduce((most, value) => Math.max(most, value), Number.NEGATIVE_INFINITY);
   const scale = scaleFor(lowest, highest, options);
 
-  // Cells begin at round times: new points fill the last one, and only then does all move by one. Bytes on a slow line.
+  // Align cells to round times, so the graph shifts only when the last cell is full. This saves bytes on slow links.
   const inSpan = options.spanMs / stepMs;
   const perCell = options.braille ? 2 : 1;
   const size = Math.ceil(inSpan / (options.columns * perCell));
@@ -77,7 +77,7 @@ function dotOf(points: Graph['points'], first: number, size: number): Dot {
   return count === 0 ? null : { least, most, mean: sum / count };
 }
 
-/** Of the way from the bottom of the scale to its top. */
+/** Converts the values to fractions of the scale, from 0 at the bottom to 1 at the top. */
 function shareOf({ least, most, mean }: NonNullable<Dot>, { bottom, top }: Scale): NonNullable<Dot> {
   const share = (value: number): number => Math.min(1, Math.max(0, (value - bottom) / (top - bottom)));
   return { least: share(least), most: share(most), mean: share(mean) };

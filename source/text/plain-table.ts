@@ -2,7 +2,7 @@ import { styleText } from 'node:util';
 import { clip, pad, plain, width } from '../base/format.ts';
 import type { Level } from '../stack/report.ts';
 
-/** `width`: columns of the terminal, or how wide the text may become. `ascii`: nothing beyond ASCII is written. */
+/** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */
 export type TextOptions = { readonly color: boolean; readonly width: number; readonly ascii?: boolean };
 
 export type Colour = 'green' | 'yellow' | 'red' | 'magenta' | 'bold' | 'dim';
@@ -11,7 +11,7 @@ export type Cell = { readonly text: string; readonly align: 'left' | 'right'; re
 export const cell = (text: string, colour?: Colour): Cell => ({ text: plain(text), align: 'left', colour });
 export const right = (text: string, colour?: Colour): Cell => ({ text: plain(text), align: 'right', colour });
 
-/** Colour as told, whatever the stream: whether to use it has been decided by whoever asks. */
+/** Colours the text if `on` is set. The stream is not checked, because the caller has already decided. */
 export const paint = (text: string, colour: Colour | undefined, on: boolean): string =>
   on && colour !== undefined && text !== '' ? styleText(colour, text, { validateStream: false }) : text;
 
@@ -22,7 +22,7 @@ export const levelColours: Readonly<Record<Level, Colour>> = {
   unknown: 'magenta',
 };
 
-/** `etcd  ok · quorum 3/3 · leader etcd2`, clipped. */
+/** Formats a heading such as `etcd  ok · quorum 3/3 · leader etcd2`, clipped to the width. */
 export function heading(
   title: string,
   level: Level | null,
@@ -37,8 +37,8 @@ export function heading(
 }
 
 /**
- * Aligned lines, indented by two. The first column gives way when it is long, the last takes what is left and is left out
- * when empty; of the others the rightmost go first where the width does not do.
+ * Formats an aligned table, indented by two spaces. A long first column is truncated. The last column takes the
+ * remaining width and is omitted if empty. If the table is too wide, the other columns are dropped from the right.
  */
 export function table(
   head: readonly (string | Cell)[],
@@ -73,11 +73,11 @@ export function table(
 }
 
 const gap = '  ';
-/** Columns below which a name or a note says nothing. */
+/** The minimum width at which a name or a note is still readable. */
 const shortest = 10;
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** Lines of words, broken at blanks; a longer word is clipped. */
+/** Wraps text at spaces. A word that is longer than a line is clipped. */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];
   for (const word of plain(text).split(' ')) {
@@ -88,17 +88,17 @@ export function wrap(text: string, columns: number): string[] {
   return lines;
 }
 
-/** Text behind a label, its further lines under the first. */
+/** Wraps text after a label, with a hanging indent. */
 export const hung = (label: string, text: string, columns: number): string[] =>
   wrap(text, columns - label.length).map((line, index) => `${index === 0 ? label : ' '.repeat(label.length)}${line}`);
 
-/** Blocks with an empty line between them, as one text. */
+/** Joins blocks of lines into one text, separated by empty lines. */
 export function finish(blocks: readonly (readonly string[])[], { ascii }: Pick<TextOptions, 'ascii'>): string {
   const text = blocks.map((lines) => lines.join('\n')).join('\n\n');
   return ascii ? asciiOnly(text) : text;
 }
 
-/** What a terminal that knows nothing else can show; every sign takes the columns it took. */
+/** Replaces each non-ASCII character with an ASCII substitute of the same width. */
 export const asciiOnly = (text: string): string => text.replace(/[^\x00-\x7f]/gu, (sign) => likeness[sign] ?? '?');
 
 const likeness: Readonly<Record<string, string>> = {

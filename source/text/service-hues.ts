@@ -1,6 +1,6 @@
 /**
- * What services are told apart by, beside their names, as parameters of SGR: hues that mean nothing, readable on dark and
- * light. In one order everywhere, so that a service looks the same on the screen and in a pipe.
+ * SGR parameters for the colours that distinguish services. They carry no status meaning and are readable on dark and
+ * light backgrounds. The order is fixed, so that a service has the same colour in the UI and in piped output.
  */
 export const serviceHues = {
   cyan: '36',
@@ -16,6 +16,6 @@ export type ServiceHue = keyof typeof serviceHues;
 
 const hues = Object.keys(serviceHues) as ServiceHue[];
 
-/** The hue of a name, always the same; of names that differ in their last digit, different ones. */
+/** Returns a stable colour for a name. Names that differ only in their last digit normally get different colours. */
 export const hueOf = (name: string): ServiceHue =>
   hues[[...name].reduce((sum, letter) => sum + (letter.codePointAt(0) ?? 0), 0) % hues.length] ?? 'cyan';

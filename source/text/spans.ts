@@ -1,7 +1,7 @@
 import { clean, cut, widthOf, wrap } from './text.ts';
 import type { Style, Theme } from './theme.ts';
 
-/** A piece of a line with its meaning. Lines are made of spans, so that widths are counted without escape codes. */
+/** A piece of text with a semantic style. Lines are built from spans so that widths can be measured without escape codes. */
 export type Span = { readonly text: string; readonly style: Style; readonly link?: string };
 export type Spans = readonly Span[];
 
@@ -15,7 +15,7 @@ export const joinSpans = (groups: readonly Spans[], separator: string): Spans =>
     .filter((group) => group.some(({ text }) => text !== ''))
     .flatMap((group, index) => (index === 0 ? group : [span(separator), ...group]));
 
-/** A text behind a mark or a name, over as many lines of `columns` as it takes, the further ones under the first. */
+/** Wraps text to `columns` after a prefix such as a mark or a name, with a hanging indent. */
 export function hung(before: Spans, text: string, columns: number, style: Style = 'plain'): Spans[] {
   const indent = spansWidth(before);
   return wrap(clean(text, 2_000), columns - indent).map((line, index) => [
@@ -24,11 +24,11 @@ export function hung(before: Spans, text: string, columns: number, style: Style 
   ]);
 }
 
-/** Spans painted in exactly `columns`: cut where they are too long, blank where too short. */
+/** Renders spans to exactly `columns` columns, truncating or padding as needed. */
 export function paintLine(spans: Spans, columns: number, theme: Theme): string {
   let line = '';
   let left = columns;
-  // Neighbours of one style are painted together: every escape code is one more thing for Ink to take apart.
+  // Merge adjacent spans of the same style, because Ink has to parse every escape code.
   let run = '';
   let runStyle: Style = 'plain';
   for (const { text, style, link } of spans) {
@@ -46,13 +46,13 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
   return line + (run === '' ? '' : theme.paint[runStyle](run)) + ' '.repeat(Math.max(0, left));
 }
 
-/** The same without its styles, inverted: the row of the selection. */
+/** Renders the selected row: like `paintLine`, but in inverse video and without the spans' styles. */
 export function paintPicked(spans: Spans, columns: number, theme: Theme): string {
   const whole = { ...spans.find(({ link }) => link !== undefined), ...span(spans.map(({ text }) => text).join('')) };
   return theme.paint.picked(paintLine([whole], columns, theme));
 }
 
-/** A left and a right part of one line; where both don't fit, the right one is left out. */
+/** Renders a line with a left-aligned and a right-aligned part. The right part is dropped if both do not fit. */
 export function paintEnds(left: Spans, right: Spans, columns: number, theme: Theme): string {
   const room = columns - spansWidth(left) - spansWidth(right);
   if (room < 1) return paintLine(left, columns, theme);

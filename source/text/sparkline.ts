@@ -1,9 +1,9 @@
 const bars = [...'▁▂▃▄▅▆▇█'];
 
 /**
- * The newest `span` points of a series as bars, oldest left, a blank where nothing was read; where there are fewer columns
- * than points, each bar is the mean of some. The scale is what is shown itself, but at least `floor`, so that noise around
- * nothing does not look like a storm.
+ * Draws the newest `span` points as bars, oldest on the left, with blanks for missing samples. Points are averaged if
+ * there are more points than columns. The scale reaches the highest bar shown, but at least `floor`, so that noise near
+ * zero is not exaggerated.
  */
 export function sparkline(points: readonly (number | null)[], span: number, columns: number, floor: number): string {
   const key = `${span} ${columns} ${floor}`;
@@ -13,7 +13,7 @@ export function sparkline(points: readonly (number | null)[], span: number, colu
   known.set(key, line);
   return line;
 }
-/** A history's array is replaced when a point is added, so what was drawn of one stays right. */
+/** Render cache. The points array is replaced whenever a point is added, so entries never go stale. */
 const drawn = new WeakMap<readonly (number | null)[], Map<string, string>>();
 
 function draw(points: readonly (number | null)[], span: number, columns: number, floor: number): string {
@@ -26,7 +26,7 @@ function draw(points: readonly (number | null)[], span: number, columns: number,
   return line.join('').padStart(columns);
 }
 
-/** Means of groups of points, counted from the newest. */
+/** Averages the points in groups of `size`, starting from the newest. */
 function condensed(points: readonly (number | null)[], size: number): readonly (number | null)[] {
   if (size <= 1) return points;
   const groups: (number | null)[] = [];

@@ -1,36 +1,36 @@
 import { type Span, type Spans, span, spansWidth } from './spans.ts';
 import { clean, fill, widthOf } from './text.ts';
 
-/** One column of a pane, as data. Identity columns stand left; figures, which change, stand right and are sorted largest first. */
+/** A table column. Identity columns are left-aligned; metric (`figure`) columns are right-aligned and sort largest first. */
 export type Column<Row> = {
   readonly id: string;
   readonly title: string;
   readonly kind: 'identity' | 'figure';
   readonly width: number;
-  /** Widens up to this: for `content` as its longest cell needs, for `room` as far as there is room. */
+  /** Lets the column grow up to `max`: to fit its longest cell (`content`) or to fill the free space (`room`). */
   readonly grows?: { readonly by: 'content' | 'room'; readonly max: number };
-  /** Where not all columns fit, those with the highest number take their place first. */
+  /** Priority when not all columns fit: columns with a higher number are placed first. */
   readonly keep: number;
   cell(row: Row, columns: number): Span | string;
-  /** What it is sorted by; a column without can't be sorted by. */
+  /** Returns the sort key of a row. A column without this method is not sortable. */
   sort?(row: Row): number | string | null;
 };
 
 export type Sort = { readonly column: string; readonly descending: boolean };
 
-/** A column that can be sorted by, and how it is when it is chosen first. */
+/** A sortable column with its initial sort direction. */
 export type Sortable = Sort & { readonly title: string };
 
-/** The order once a column is chosen: its own, and the other way where it was sorted by it already. */
+/** Returns the sort order after a column is chosen: its initial direction, or reversed if it was already the sort column. */
 export const sortAfter = ({ column, descending }: Sortable, before: Sort | undefined): Sort => ({
   column,
   descending: before?.column === column ? !before.descending : descending,
 });
 
-/** One table of a pane, ready to draw: only the rows asked for are made. */
+/** One table of a pane, ready to draw. Rows are rendered on demand. */
 export type Section = {
   readonly keys: readonly string[];
-  /** Whether it has a heading, which takes a line. */
+  /** Whether the table has a header, which takes one line. */
   readonly headed: boolean;
   readonly sortable: readonly Sortable[];
   header(columns: number): Spans;
@@ -41,14 +41,14 @@ export type SectionOptions<Row> = {
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly key: (row: Row) => string;
-  /** What stands in place of all but the first two columns, the longest wording first, when there are no current figures. */
+  /** For a row without current metrics: messages to show after the first two columns, longest first. Otherwise null. */
   readonly trouble: (row: Row) => readonly Span[] | null;
-  /** Rows whose figures may be old: nothing in them stands out. */
+  /** Whether to dim a row because its metrics may be stale. */
   readonly dim?: (row: Row) => boolean;
   readonly sort: Sort | undefined;
 };
 
-/** A table over rows of any kind; what it knows of the kind stays inside. */
+/** Builds a table from rows of any type. The result does not expose the row type. */
 export function section<Row>(options: SectionOptions<Row>): Section {
   const { columns, key, trouble, dim = () => false, sort } = options;
   const rows = sorted(options.rows, columns, sort);
@@ -69,7 +69,7 @@ export function section<Row>(options: SectionOptions<Row>): Section {
       planFor(width).map(({ column, columns: room, before }) => {
         if (sort?.column !== column.id)
           return span(' '.repeat(before) + fill(column.title, room, alignOf(column)), 'faint');
-        // The arrow may stand in the blank between the columns: a title as wide as its column stays whole.
+        // The sort arrow may use the gap between columns, so that a title as wide as its column is not truncated.
         const blank = Math.min(1, before);
         const title = `${sort.descending ? '↓' : '↑'}${column.title}`;
         return span(' '.repeat(before - blank) + fill(title, room + blank, alignOf(column)), 'strong');
@@ -101,13 +101,13 @@ const alignOf = (column: Column<never>): 'left' | 'right' => (column.kind === 'i
 
 type Plan<Row> = readonly { readonly column: Column<Row>; readonly columns: number; readonly before: number }[];
 
-/** Which columns fit, how wide each is, and the blank before it. What is left over stands before the first figure. */
+/** Chooses the columns that fit, their widths and the gap before each. Leftover space goes before the first metric. */
 function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): Plan<Row> {
   const needed = new Map(all.map((column) => [column, contentWidth(column, rows)]));
   const widthIn = (columns: readonly Column<Row>[], gap: number) =>
     columns.reduce((sum, column) => sum + (needed.get(column) ?? 0), 0) + gap * (columns.length - 1);
   const gap = width >= 44 ? 2 : 1;
-  // What matters most takes its place first; what does not fit leaves the rest to what matters less and is narrower.
+  // Place columns by priority. If one does not fit, a narrower column of lower priority may still be placed.
   let chosen: readonly Column<Row>[] = [];
   for (const column of [...all].sort((a, b) => b.keep - a.keep)) {
     const more = all.filter((other) => other === column || chosen.includes(other));
@@ -140,7 +140,7 @@ function contentWidth<Row>(column: Column<Row>, rows: readonly Row[]): number {
   return Math.min(widest, column.grows.max);
 }
 
-/** Rows in the order of a column; what has no value comes last either way. */
+/** Sorts the rows by a column. Rows without a value come last in both directions. */
 function sorted<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sort: Sort | undefined): readonly Row[] {
   const by = columns.find((column) => column.id === sort?.column)?.sort;
   if (by === undefined || sort === undefined) return rows;

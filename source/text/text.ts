@@ -1,27 +1,27 @@
 import { clip, plain, width } from '../base/format.ts';
 import { narrow } from '../base/narrow.ts';
 
-/** Terminals disagree on how wide a joined emoji is; the ones it is made of have a width that all agree on. */
+/** Joiners are removed because terminals disagree on the width of a joined emoji, but agree on the widths of its parts. */
 const joiners = /\u200b|\u200c|\u200d|\u2060|[\ufe00-\ufe0f]/g;
 const longest = 400;
 
-/** A text from outside made harmless and measurable; far longer than any screen, it is cut before it costs anything. */
+/** Sanitizes untrusted text so that it is safe to print and measure. Very long text is truncated first, to limit the cost. */
 export function clean(text: string, most = longest): string {
   const short = text.length > most ? text.slice(0, most) : text;
   return narrow.test(short) ? short : plain(short).replace(joiners, '');
 }
 
-/** Columns of a clean text. */
+/** Returns the display width of sanitized text. */
 export const widthOf = width;
 
-/** A clean text in at most `columns`, ending in … where something was cut. */
+/** Truncates sanitized text to at most `columns`, ending in … if it was shortened. */
 export function cut(text: string, columns: number): string {
   if (columns <= 0) return '';
   if (!narrow.test(text)) return clip(text, columns);
   return text.length <= columns ? text : `${text.slice(0, columns - 1)}…`;
 }
 
-/** The end of a text in at most so many columns, for what is typed: its caret stays in sight. */
+/** Truncates text from the start to at most `columns`, so that the cursor of a text input stays visible. */
 export function ending(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   const letters = [...text];
@@ -35,14 +35,14 @@ export function ending(text: string, columns: number): string {
   return `…${letters.slice(from).join('')}`;
 }
 
-/** A clean text in exactly `columns`. */
+/** Pads or truncates sanitized text to exactly `columns`. */
 export function fill(text: string, columns: number, align: 'left' | 'right' = 'left'): string {
   const fitted = cut(text, columns);
   const blank = ' '.repeat(Math.max(0, columns - widthOf(fitted)));
   return align === 'left' ? fitted + blank : blank + fitted;
 }
 
-/** A clean text as lines of at most `columns`, broken between words where there are any. */
+/** Wraps sanitized text into lines of at most `columns`, breaking between words where possible. */
 export function wrap(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   let rest = text;

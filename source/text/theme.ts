@@ -3,22 +3,22 @@ import { isUtf8 } from '../base/locale.ts';
 import { type ServiceHue, serviceHues } from './service-hues.ts';
 
 /**
- * Meanings, not colours. Normal is plain, so that what deviates stands out on a dark and on a light background alike:
- * yellow can't be read on white, so a warning's words are `strong` and only its mark is coloured.
+ * Semantic styles rather than colours. Normal text is unstyled, so that problems stand out on dark and light
+ * backgrounds. Yellow is unreadable on white, so a warning's text is `strong` and only its symbol is coloured.
  */
 export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'picked' | ServiceHue;
 
-/** What the terminal can show: how things look is decided here and nowhere else. */
+/** The terminal's display capabilities. All styling decisions are made here. */
 export type Theme = {
   readonly ascii: boolean;
-  /** Whether it has braille patterns: the Linux console's fonts have none. */
+  /** Whether the terminal can show braille patterns. The Linux console fonts cannot. */
   readonly braille: boolean;
   readonly paint: Readonly<Record<Style, (text: string) => string>>;
-  /** A text in the style that its writer asked for, by parameters of SGR (`1;31`); without colours plain. */
+  /** Applies raw SGR parameters (`1;31`) requested by the text's source. Returns plain text if colours are off. */
   readonly sgr: (text: string, codes: string) => string;
-  /** A text that opens a URL (OSC 8); plain on the Linux console, which may print the URL. */
+  /** Makes the text a hyperlink (OSC 8), except on the Linux console, which may print the URL. */
   readonly link: (text: string, url: string) => string;
-  /** The last thing done to a line: Unicode as it is, or in ASCII of the same width. */
+  /** The final output step for a line: keeps Unicode, or converts it to ASCII of the same width. */
   readonly encode: (line: string) => string;
 };
 
@@ -43,7 +43,7 @@ function hueLooks(): Record<ServiceHue, Look> {
   return Object.fromEntries(entries) as Record<ServiceHue, Look>;
 }
 
-/** The theme for these variables: NO_COLOR and FORCE_COLOR=0 drop colours, a locale without UTF-8 all but ASCII. */
+/** Builds the theme from the environment. NO_COLOR and FORCE_COLOR=0 disable colours; a non-UTF-8 locale forces ASCII. */
 export function themeFor(env: Readonly<Record<string, string | undefined>>): Theme {
   const colored = (env.NO_COLOR ?? '') === '' && env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
   const ascii = !isUtf8(env, process.platform);

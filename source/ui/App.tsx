@@ -15,13 +15,13 @@ import { isEnabled, scopesOf } from './state-keys.ts';
 import { createTurns } from './turns.ts';
 
 type AppProps = ScreenProps & {
-  /** null: it is left to the terminal. */
+  /** null leaves mouse handling to the terminal. */
   readonly mouse: Mouse | null;
   readonly onQuit: () => void;
   readonly onFirstFrame: () => void;
 };
 
-/** The one component with state: keys become intents here and nowhere else, and every frame is drawn from one model. */
+/** The only stateful component. It translates all keys into intents and draws every frame from a single model. */
 export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
   const { ground, hands, drawn } = useScreen(props);
   const { state, change, shown } = ground;
@@ -43,7 +43,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
     if (next !== true) change(reduce(state(), intent, shown()));
     for (const hand of hands) hand.follow?.(before, state());
     if (typeof next === 'object') perform(next);
-    // Once more from somebody who waits for a drill to be healed means: now. A second q does not.
+    // While waiting for a drill to heal, a second `quit-now` exits immediately; a second q does not.
     else if (state().ended && (!before.ended || intent.ui === 'quit-now')) onQuit();
   };
 
@@ -61,7 +61,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
     }
   });
   useMouse(mouse, ground, take);
-  // Pasted text is never keys: only where text is typed does it mean anything.
+  // Pasted text is never treated as key presses; it is used only in a text input.
   usePaste((text) =>
     take(() => {
       if (scopesOf(state())[0] === 'text') change(insert(state(), clean(text)));
@@ -74,7 +74,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
   return <Rows lines={drawn.lines} />;
 }
 
-/** It waits for nothing that is being loaded: that may never come. */
+/** Whether the key quits immediately. Such a key bypasses the input queue, because a pending load may never finish. */
 function leavesNow(chord: string): boolean {
   const resolved = resolve(chord, ['global']);
   return resolved !== null && 'binding' in resolved && resolved.binding.intent.ui === 'quit-now';

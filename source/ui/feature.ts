@@ -7,63 +7,63 @@ import type { Layer, Shown, UiState } from './layers.ts';
 import type { Means } from './means.ts';
 import type { Pace } from './terminal/pace.ts';
 
-/** A part of the screen that does something. */
+/** A self-contained part of the UI, with its own keys and side effects. */
 export type Feature = {
-  /** What its keys mean to the screen, by what they ask for. */
+  /** The feature's key handlers, by intent. */
   readonly keys?: { readonly [Ui in Intent['ui']]?: Key<Intent & { readonly ui: Ui }> };
-  /** Which keys are live in its layers, innermost first, where those are not the ones of a list. */
+  /** The active key scopes in the feature's layers, innermost first. Omit a layer that uses the default list keys. */
   readonly scopes?: {
     readonly [Kind in Layer['kind']]?: (layer: Extract<Layer, { kind: Kind }>, state: UiState) => readonly Scope[];
   };
-  /** What they do to the world, and what goes on by itself; made once for a screen. */
+  /** Creates the feature's side effects and background work. Called once per screen. */
   readonly hands: (ground: Ground) => Hands;
 };
 
-/** Pure. */
+/** Handles one intent. All its functions are pure. */
 export type Key<I> = {
-  /** Whether there is such a key at all: with --read-only none that changes anything. */
+  /** Whether the key is available at all. With --read-only, keys that change the stack are not. */
   there(state: UiState): boolean;
-  /** Whether it can do anything now; left out: wherever it is there. */
+  /** Whether the key can do anything in this state. If omitted, it is enabled whenever it is available. */
   enabled?(state: UiState, intent: I): boolean;
-  /** The state after it; left out: the same. */
+  /** Returns the state after the key press. If omitted, the state is unchanged. */
   reduce?(state: UiState, intent: I, shown: Shown): UiState;
 };
 
 export type Hands = {
-  /** What a key takes that is not there yet; until it is, the key waits, and all that is pressed after it. null: nothing. */
+  /** Lazily loads the code a key needs; that key and later ones wait for it. Returns null if there is nothing to load. */
   load?(intent: Intent): Promise<void> | null;
   /**
-   * A key. true: it is dealt with, nobody else is asked, and the reducer is not either; an intent: that is meant by it, once the
-   * reducer has had this one.
+   * Handles a key. Returning true consumes it, so other features and the reducer do not see it. A returned intent is
+   * dispatched after the reducer has processed this one.
    */
   perform?(intent: Intent): boolean | Intent;
-  /** What a state becomes on its way in: a log follows what is typed, the past its place. */
+  /** Adjusts a new state before it is stored, e.g. to sync a log with its search text or history with its position. */
   adjust?(before: UiState, after: UiState): UiState;
-  /** What has to follow a key: streams, searches, a result that has been read. */
+  /** Runs the follow-up effects of a key press, such as starting streams or searches, or dismissing a result. */
   follow?(before: UiState, after: UiState): void;
-  /** What goes on by itself from the first frame on; returns how to end that. */
+  /** Starts background work after the first frame. Returns a function that stops it. */
   begin?(): (() => void) | undefined;
-  /** Hooks that go with every frame. */
+  /** React hooks that run on every render. */
   useFrame?(drawn: { readonly state: UiState; readonly shown: Shown }): void;
 };
 
-/** What the screen was opened with. */
+/** The dependencies that the screen is opened with. */
 export type Opened = {
   readonly means: Means;
   readonly monitor: Pick<Monitor, 'store' | 'refresh' | 'sampleOnly'>;
   readonly clock: Clock;
   readonly pace: Pace;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Writes to the terminal what is not drawn. */
+  /** Writes an escape sequence directly to the terminal, bypassing the renderer. */
   readonly write: (sequence: string) => void;
 };
 
 export type Ground = Opened & {
-  /** Gives the terminal away for a turn; the screen comes back whole. */
+  /** Hands the terminal over while `during` runs, then redraws the whole screen. */
   readonly lend: (during: Parameters<Lending['lend']>[1]) => Promise<void>;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
-  /** What the screen shows, and what of it keys act on: that of now, drawn or not. */
+  /** The displayed view. `model` and `shown` reflect the latest state, even if it has not been drawn yet. */
   readonly view: () => View | null;
   readonly model: () => Model;
   readonly shown: () => Shown;

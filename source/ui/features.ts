@@ -11,7 +11,7 @@ import { paletteFeature } from './palette/feature.ts';
 import { pastFeature } from './past/feature.ts';
 import { sessionsFeature } from './sessions/feature.ts';
 
-/** THE list. Its order is that in which they are asked: in the past nobody else is asked for what is about now. */
+/** All features, in dispatch order. `pastFeature` is early so that it can block live-only keys while viewing history. */
 export const features: readonly Feature[] = [
   drillsFeature,
   pastFeature,
@@ -28,7 +28,7 @@ const keys: ReadonlyMap<string, Key<Intent>> = new Map(
   features.flatMap(({ keys: own = {} }) => Object.entries(own) as [string, Key<Intent>][]),
 );
 
-/** What a key means to the feature that has it; undefined: it is one of the screen as a whole. */
+/** Returns the feature's handler for an intent, or undefined if the screen itself handles it. */
 export const keyOf = ({ ui }: Intent): Key<Intent> | undefined => keys.get(ui);
 
 type Scopes = (layer: Layer, state: UiState) => readonly Scope[];
@@ -36,6 +36,6 @@ const scopes: ReadonlyMap<string, Scopes> = new Map(
   features.flatMap(({ scopes: own = {} }) => Object.entries(own) as [string, Scopes][]),
 );
 
-/** Which keys are live in a layer, innermost first; undefined: those of a list. */
+/** Returns the active key scopes of a layer, innermost first, or undefined for the default list keys. */
 export const scopesIn = (layer: Layer, state: UiState): readonly Scope[] | undefined =>
   scopes.get(layer.kind)?.(layer, state);

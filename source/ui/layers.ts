@@ -9,7 +9,7 @@ import type { LogLayer, LogLook, LogShown } from './logs/log-types.ts';
 import { keysFor, noMeans } from './means.ts';
 import type { ListLayer, RowLayer } from './sessions/feature.ts';
 
-/** What lies over the overview. The last one is on top and gets the keys. */
+/** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */
 export type Layer =
   | {
       readonly kind: 'detail';
@@ -28,65 +28,65 @@ export type Layer =
   | ListLayer
   | RowLayer;
 
-/** What drills put over it. */
+/** The layers of the drills feature. */
 export type DrillLayer =
-  /** The menu; `drill` is the id of the selected one, null: the first. */
+  /** The drill menu. `drill` is the id of the selected drill, or null for the first. */
   | { readonly kind: 'drills'; readonly drill: string | null; readonly filter: string }
-  /** Asks before a drill is started, or says why it can't be. `plan` is what the person was shown. */
+  /** Asks for confirmation of a drill, or explains why it cannot run. `plan` is the plan that the user was shown. */
   | {
       readonly kind: 'confirm';
       readonly plan: DrillPlan;
       readonly typed: string;
       readonly trouble: ConfirmTrouble | null;
     }
-  /** A drill as it goes. `top`: the first line shown; null: from the beginning, and the newest of the timeline. */
+  /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
   | { readonly kind: 'drill'; readonly top: number | null }
   | { readonly kind: 'heal'; readonly stage: 'asking' | 'healing' | 'done'; readonly said: readonly string[] }
-  /** A drill runs, and somebody wants to quit. */
+  /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
 
-/** What is asked over a log. `trouble`: what was wrong with what was typed. */
+/** A dialog above a log. `trouble` is the validation error for the typed text. */
 export type LogDialogLayer =
-  /** Toggles. `changed`: since it was opened, so that Enter keeps what was toggled. */
+  /** A checkbox menu. `changed` is true once something was toggled, so that Enter keeps that selection. */
   | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly trouble: string | null };
 
 export type ConfirmTrouble =
   | { readonly kind: 'wrong' }
-  /** Roles moved since: whom it was about. */
+  /** Roles changed after the dialog opened. `from` names the previous targets. */
   | { readonly kind: 'moved'; readonly from: string }
   | { readonly kind: 'refused'; readonly text: string };
 
-/** A sentence over everything. `trouble`: something ended by itself, so it stays until a key is pressed. */
+/** A message shown above all layers. `trouble` means something ended unexpectedly, so it stays until a key is pressed. */
 export type Note = { readonly text: string; readonly trouble: boolean };
 
 export type UiState = ReturnType<typeof keysFor> & {
   readonly layers: readonly Layer[];
   readonly pane: PaneId;
   readonly zoomed: boolean;
-  /** By pane, the key of the selected row; a pane without one has its first (the timeline its newest) selected. */
+  /** The selected row's key, per pane. The default is the first row, or the newest in the timeline. */
   readonly selected: Readonly<Partial<Record<PaneId, string>>>;
-  /** By pane, in which place among the rows the selected one stood: when it goes, the one there is next. */
+  /** The selected row's index, per pane. If that row disappears, the row now at this index is selected. */
   readonly places: Readonly<Partial<Record<PaneId, number>>>;
   readonly filters: Readonly<Partial<Record<PaneId, string>>>;
   readonly sorts: Readonly<Partial<Record<PaneId | SessionView, Sort>>>;
-  /** Printable keys go into the filter on top; `anew`: the first of them takes the place of what is there. */
+  /** Whether printable keys go into the top filter. With `anew`, the first key replaces the existing text. */
   readonly typing: boolean | 'anew';
   readonly showStopped: boolean;
   readonly holding: boolean;
   readonly ended: boolean;
-  /** Everybody is being asked. */
+  /** True while a manual refresh polls all members. */
   readonly refreshing: boolean;
-  /** The moment that shows while the stack goes on, epoch ms; null: now, or a recording. */
+  /** The displayed moment in a live stack's history (epoch ms). Null in the live view and during a replay. */
   readonly past: number | null;
-  /** What came of the last key; it goes with the next one. */
+  /** The result of the last key press. The next key press clears it. */
   readonly note: Note | null;
-  /** By pane, keys of the rows that are marked. */
+  /** Keys of the marked rows, per pane. */
   readonly marks: Readonly<Partial<Record<PaneId, readonly string[]>>>;
-  /** How far back the graphs of a detail go. */
+  /** The time span of the graphs on the detail screen. */
   readonly graphSpan: Span;
   readonly logLook: LogLook;
-  /** The moment that an opened log is to show as soon as its lines are there, epoch ms; null once it does. */
+  /** The time (epoch ms) that a newly opened log scrolls to once its lines have loaded. Null after that. */
   readonly logGoal: number | null;
 };
 
@@ -112,42 +112,42 @@ export const initialState: UiState = {
   logGoal: null,
 };
 
-/** What is under the mouse: a row of a pane, of which one line alone may show; or on the top layer a line that can be chosen. */
+/** The target under the mouse: a pane's row (`summary` if the pane is collapsed), or a selectable line of the top layer. */
 export type Spot =
   | { readonly pane: PaneId; readonly key: string | null; readonly summary: boolean }
   | { readonly pane: null; readonly index: number | null };
 
-/** What the last frame showed, as far as an intent depends on it. */
+/** The parts of the last frame's layout that key handling depends on. */
 export type Shown = {
-  /** Panes that the stack has. */
+  /** The panes available for this stack. */
   readonly panes: readonly PaneId[];
-  /** Keys of the focused pane's rows, in their order. */
+  /** Row keys of the focused pane, in display order. */
   readonly keys: readonly string[];
-  /** Lines of the layer on top, or choices of its menu. */
+  /** Number of lines in the top layer, or of choices if it is a menu. */
   readonly lines: number;
-  /** Lines that are visible at once. */
+  /** Number of lines visible at once. */
   readonly page: number;
   /** Columns that the focused pane can be sorted by. */
   readonly sortable: readonly Sortable[];
-  /** Names of the containers on screen; null where there is no list of them. */
+  /** Names of the visible containers, or null if no container list is shown. */
   readonly containers: readonly string[] | null;
-  /** Drills of the menu on top, in its order. */
+  /** The drills in the open menu, in display order. */
   readonly plans: readonly DrillPlan[];
-  /** Whether a drill runs, or is done and not yet dismissed. */
+  /** Whether a drill is running, or is done and not yet dismissed. */
   readonly drill: 'running' | 'done' | null;
-  /** Whether an action runs, or has ended and is not yet dismissed. */
+  /** Whether an action is running, or has ended and is not yet dismissed. */
   readonly action: 'running' | 'ended' | null;
-  /** Actions of the menu on top, in its order. */
+  /** The actions in the open menu, in display order. */
   readonly offers: readonly Offer[];
-  /** What the lines of the palette on top ask for. */
+  /** The intent of each line in the open command palette. */
   readonly commands: readonly Intent[];
-  /** Of the log on top, or under what asks something of it. */
+  /** Layout of the open log, even if a dialog covers it. */
   readonly log: LogShown | null;
-  /** Services that a log may be of, in the order of its menu. */
+  /** The services that a log can show, in menu order. */
   readonly services: readonly string[];
-  /** On which lines the row with that place among `keys` stands once it is selected, the last one not included. */
+  /** Returns the lines that the row at this index in `keys` occupies when selected; `to` is exclusive. */
   readonly linesOf?: (index: number) => { readonly from: number; readonly to: number };
-  /** What is at a cell, both counted from 0; null: nothing that the mouse could mean. */
+  /** Returns the mouse target at a zero-based row and column, or null if there is none. */
   readonly spotAt: (row: number, column: number) => Spot | null;
 };
 
@@ -168,7 +168,7 @@ export const nothingShown: Shown = {
   spotAt: () => ({ pane: null, index: null }),
 };
 
-/** The row that is selected in the focused pane, or undefined when it has none. */
+/** Returns the key of the focused pane's selected row, or undefined if the pane is empty. */
 export function selectedKey(state: UiState, keys: readonly string[]): string | undefined {
   const selected = state.selected[state.pane];
   if (selected !== undefined && keys.includes(selected)) return selected;
@@ -176,13 +176,13 @@ export function selectedKey(state: UiState, keys: readonly string[]): string | u
   return keys[clamp(state.places[state.pane] ?? 0, keys.length - 1)];
 }
 
-/** With a pane in focus that the stack has. The same state where nothing is new. */
+/** Moves the focus to the containers pane if the stack lacks the focused pane. Otherwise returns the same state. */
 export const inSight = (state: UiState, panes: Shown['panes']): UiState =>
   panes.includes(state.pane) ? state : { ...state, pane: 'containers' };
 
 /**
- * With the selected row of the focused pane remembered, and its place: whoever was shown as selected stays so, whatever comes
- * before it. Not on the timeline, where it is the newest until somebody moves. The same state where nothing is new.
+ * Stores the key and index of the selected row, so that it stays selected when rows are inserted above it. The timeline
+ * is exempt: it follows the newest event until the user moves. Returns the same state if nothing changed.
  */
 export function settled(state: UiState, keys: readonly string[]): UiState {
   const { pane, selected, places } = state;
@@ -193,24 +193,24 @@ export function settled(state: UiState, keys: readonly string[]): UiState {
   return { ...state, selected: { ...selected, [pane]: key }, places: { ...places, [pane]: place } };
 }
 
-/** Incidents have keys among those of events: that of their first event, told apart. */
+/** Returns an incident's row key: the id of its first event, prefixed to distinguish it from that event's key. */
 export const incidentKey = (id: number): string => `incident ${id}`;
 const isIncident = (key: string): boolean => key.startsWith('incident ');
-/** The event whose moment a key of the timeline is about. */
+/** Returns the id of the event that a timeline row key refers to. */
 export const eventIdOf = (key: string): string => (isIncident(key) ? key.slice('incident '.length) : key);
 
-/** The event that is selected, on the timeline and among all events. */
+/** Returns the key of the selected event, which the timeline and the events screen share. */
 export const selectedEvent = (state: UiState, keys: readonly string[]): string | undefined =>
   selectedKey({ ...state, pane: 'timeline' }, keys);
 
-/** The filter on top: the layer's, else the focused pane's. */
+/** Returns the filter of the top layer, or of the focused pane if no layer is open. */
 export function filterOf(state: UiState): string {
   const top = state.layers.at(-1);
   if (top === undefined) return state.filters[state.pane] ?? '';
   return 'filter' in top ? top.filter : '';
 }
 
-/** The table that sorting is about. */
+/** Returns the table that the sort keys apply to. */
 export const sortedIn = ({ layers, pane }: UiState): PaneId | SessionView =>
   layers.find((layer) => layer.kind === 'sessions')?.view ?? pane;
 
@@ -221,7 +221,7 @@ export const replaceTop = (state: UiState, layer: Layer): UiState => ({
   layers: [...state.layers.slice(0, -1), layer],
 });
 
-/** A layer on top, in place of one of its kind that lies further down; pressed again, its own key closes it. */
+/** Pushes a layer, removing any lower layer of the same kind. If that kind is already on top, closes it instead. */
 export function layered(state: UiState, layer: Layer): UiState {
   if (state.layers.at(-1)?.kind === layer.kind) return closeTop(state);
   return { ...state, typing: false, layers: [...state.layers.filter(({ kind }) => kind !== layer.kind), layer] };
@@ -229,7 +229,7 @@ export function layered(state: UiState, layer: Layer): UiState {
 
 export const clamp = (value: number, last: number): number => Math.max(0, Math.min(value, last));
 
-/** Selects so many rows further down, or up, in the focused pane. */
+/** Moves the selection in the focused pane by `by` rows; a negative value moves up. */
 export function movedInRows(state: UiState, by: number, shown: Shown): UiState {
   const selected = selectedKey(state, shown.keys);
   if (selected === undefined) return state;

@@ -1,9 +1,9 @@
 import { createInput, type Piece } from '../keys/input.ts';
 
 /**
- * Takes what the terminal sends by itself out of what is read from it, where it is read: Ink would make keys of some of it,
- * and of an Esc with something right behind it nothing at all. Reports come in their order among the keys, the same one
- * several times in a row as one: the wheel turns faster than anything is drawn. Returns how to end that.
+ * Patches `stdin.read` to filter out terminal reports. Ink would treat some of them as keys, and would drop an Esc that
+ * is immediately followed by other input. Reports keep their order among the keys, and identical consecutive ones are
+ * merged, because the wheel scrolls faster than the UI draws. Returns a function that removes the patch.
  */
 export function listenIn(stdin: NodeJS.ReadStream, onReport: (report: string, times: number) => void): () => void {
   const input = createInput();
@@ -20,7 +20,7 @@ export function listenIn(stdin: NodeJS.ReadStream, onReport: (report: string, ti
     const own = {};
     waiting = own;
     timer = setTimeout(() => {
-      // On a busy machine the rest may be there already, and is read first.
+      // On a busy machine the rest of the sequence may already have arrived, so let it be read first.
       setImmediate(() => {
         if (waiting !== own) return;
         pieces.push(...input.giveUp());
@@ -28,7 +28,7 @@ export function listenIn(stdin: NodeJS.ReadStream, onReport: (report: string, ti
       });
     }, ms);
   };
-  /** The next keys; reports before them are told. */
+  /** Returns the next keys, after passing any preceding reports to `onReport`. */
   const next = (): string | null => {
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
       if ('keys' in piece) return piece.keys;
@@ -41,7 +41,7 @@ export function listenIn(stdin: NodeJS.ReadStream, onReport: (report: string, ti
   };
 
   stdin.read = (size?: number): unknown => {
-    // A size is asked for by the stream itself.
+    // Calls with a size come from the stream's own internals.
     const ready = size === undefined ? next() : null;
     if (ready !== null) return ready;
     const data: unknown = read.call(stdin, size);

@@ -6,24 +6,24 @@ import type { DrillReport, Drills } from '../systems/kit/drills/types.ts';
 import type { Sessions } from '../systems/kit/sessions.ts';
 import type { Actions } from '../systems/kit/types.ts';
 
-/** What the screen can do beside watching. Of what is null there are no keys. */
+/** The optional services that the UI can use besides monitoring. If a service is null, its keys are unavailable. */
 export type Means = {
-  /** What breaks and heals. */
+  /** Runs drills and heals their faults. */
   readonly drills: Drills | null;
-  /** Makes them, for the first one that is opened. Whoever does closes them. */
+  /** Creates the logs service when the first log is opened. The provider of this function must close it. */
   readonly logs: (() => Promise<Logs>) | null;
   readonly actions: Actions | null;
   readonly consoles: Consoles | null;
   readonly connections: Connections | null;
   readonly doctor: Doctor | null;
   readonly sessions: Sessions | null;
-  /** What to show of which time; null: what the monitor sees now, and nothing else. */
+  /** Navigates history or a recording. If null, only the monitor's live view is available. */
   readonly travel: Travel | null;
-  /** Why nothing can be changed here, a sentence: then keys that would say so, though there is nothing behind them. */
+  /** Why changes are disabled, or null. If set, the keys that change the stack remain and show this message. */
   readonly frozen: string | null;
-  /** What the drill had measured that had ended last by that moment; null: it is no recording, or has none. */
+  /** Returns the report of the last drill that ended by that time. Null unless replaying a recording that has reports. */
   readonly reportAt: ((at: number) => DrillReport | null) | null;
-  /** What `R` begins and ends; null: there is no such key, or in a recording it says why not. */
+  /** The recorder that `R` starts and stops. If null, the key is unavailable, or in a replay it explains why. */
   readonly recording: Recording | null;
 };
 
@@ -41,7 +41,7 @@ export const noMeans: Means = {
   recording: null,
 };
 
-/** For what there are keys. In a recording they are there whatever is behind them, and say why they do nothing. */
+/** Returns which groups of keys are available. During a replay they all are, and they explain why they do nothing. */
 export function keysFor(means: Means) {
   const { drills, logs, actions, connections, doctor, sessions, travel, frozen, reportAt, recording } = means;
   const replay = travel !== null && travel.play !== null;
@@ -52,14 +52,14 @@ export function keysFor(means: Means) {
     doctor: doctor !== null || replay,
     sessions: sessions !== null || replay,
     connections: connections !== null || replay,
-    /** Whether there is a past to go to, and whether it is a recording that shows. */
+    /** Whether history can be browsed. `replay` is true if a recording is being played back. */
     travel: travel !== null,
     replay,
-    /** Whether drills ended while it was recorded. */
+    /** Whether the recording contains drill reports. */
     reports: reportAt !== null,
-    /** Whether what is seen can be recorded. */
+    /** Whether the session can be recorded. */
     records: recording !== null,
-    /** Why nothing can be changed from here, whatever the time: then its keys are there and say so. */
+    /** Why changes are disabled regardless of the displayed time. The affected keys remain and show this message. */
     frozen,
   } as const;
 }

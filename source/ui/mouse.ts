@@ -1,8 +1,8 @@
 import { type MouseDeed, mouseDeed } from '../keys/mouse.ts';
 
-/** Tells what is done with the mouse, in its order among the keys. */
+/** Emits mouse events, in order with the key presses. */
 export type Mouse = {
-  /** To be called with each report that the terminal sends, and how often it came in a row. */
+  /** Call this with each report from the terminal and the number of times it was repeated. */
   heard(report: string, times: number): void;
   subscribe(listener: (deed: MouseDeed) => void): () => void;
 };

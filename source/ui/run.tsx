@@ -12,17 +12,17 @@ import { guardTerminal, hungUp } from './terminal/terminal.ts';
 export type ScreenOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
-  /** What it can do beside watching; what is left out it can't. */
+  /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
   readonly means?: Partial<Means>;
-  /** How the terminal is told that the verdict has changed; null, the default: not at all. */
+  /** How to notify the terminal when the verdict changes. The default, null, disables notifications. */
   readonly notify?: Notify | null;
-  /** false leaves the mouse to the terminal. Default true. */
+  /** Set to false to leave mouse handling to the terminal. Defaults to true. */
   readonly mouse?: boolean;
-  /** false drops colours whatever the environment says. */
+  /** If false, colours are disabled regardless of the environment. */
   readonly color: boolean;
-  /** Called once the first frame is out: the time to load clients. Default: starts the monitor. */
+  /** Called after the first frame is written, which is the time to load clients. By default it starts the monitor. */
   readonly onFirstFrame?: () => void;
-  /** Default: the process's own. */
+  /** The streams default to those of the process. */
   readonly stdin?: NodeJS.ReadStream;
   readonly stdout?: NodeJS.WriteStream;
   readonly stderr?: NodeJS.WritableStream;
@@ -32,10 +32,10 @@ export type ScreenOptions = {
 };
 
 /**
- * Runs the screen until it is left and resolves with the exit status, the terminal restored: 0 for `q` and Ctrl+C, 128+n
- * for a signal, 129 (as for a hangup) when the terminal is gone, 1 for an error, which is then on stderr. A drill that runs
- * is healed first, an action ended at its next safe point, within 15 s, except for an error: then the dead-man heals. Should the caller
- * not have ended the process 800 ms later, it is ended here.
+ * Runs the UI until it exits, restores the terminal and resolves with the exit status: 0 for `q` and Ctrl+C, 128+n for
+ * a signal, 129 (hangup) if the terminal is gone, 1 for an error, which is printed to stderr. It first waits up to 15 s
+ * for a running drill to heal or an action to reach a safe point; after an error it does not wait, and the watchdog
+ * heals. If the caller has not ended the process 800 ms later, it is ended here.
  */
 export async function runScreen(options: ScreenOptions): Promise<number> {
   const {
@@ -123,8 +123,8 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
 }
 
 /**
- * Imports ink without `fetch` in sight. Its layout engine looks for fetch while it loads, and looking makes Node load
- * all of undici: 30 ms and 10 MB for nothing.
+ * Imports Ink with the global `fetch` hidden. Ink's layout engine checks for `fetch` while loading, which makes Node
+ * load all of undici and wastes 30 ms and 10 MB.
  */
 async function importInk(): Promise<typeof import('ink')> {
   const fetch = Object.getOwnPropertyDescriptor(globalThis, 'fetch');
@@ -140,7 +140,7 @@ async function importInk(): Promise<typeof import('ink')> {
 const importScreen = async () => ({ render: (await importInk()).render, App: (await import('./App.tsx')).App });
 let loading: ReturnType<typeof importScreen> | undefined;
 
-/** Once, however early somebody has time for it. */
+/** Loads the UI modules once. Callers may call it early to preload them. */
 export function loadScreen(): ReturnType<typeof importScreen> {
   loading ??= importScreen();
   return loading;

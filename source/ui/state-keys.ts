@@ -5,7 +5,7 @@ import { marksOf } from './actions/state-marks.ts';
 import { keyOf, scopesIn } from './features.ts';
 import { filterOf, type Layer, type UiState } from './layers.ts';
 
-/** Live scopes, innermost first. Keys of the past come first where nothing is asked and nothing typed. */
+/** Returns the active key scopes, innermost first. The history keys come first, except in dialogs and text input. */
 export function scopesOf(state: UiState): readonly Scope[] {
   const scopes = scopesOver(state);
   return !state.travel || scopes[0] === 'text' || scopes.includes('dialog') ? scopes : ['past', ...scopes];
@@ -17,11 +17,11 @@ function scopesOver(state: UiState): readonly Scope[] {
   return own ?? (state.typing ? ['text', 'list', 'global'] : ['list', 'global']);
 }
 
-/** Whether an intent can do anything now; what can't is neither matched nor shown in the footer. */
+/** Whether an intent can do anything now. Disabled intents are neither matched nor shown in the footer. */
 export function isEnabled(state: UiState, intent: Intent): boolean {
   const layered = state.layers.length > 0;
   const top = state.layers.at(-1);
-  // Who presses what can't be done is told why.
+  // Keep refused keys enabled, so that pressing one shows the reason.
   if (state.frozen !== null && changesStack(intent) && !scopesOf(state).includes('dialog')) return true;
   switch (intent.ui) {
     case 'back':
@@ -57,7 +57,7 @@ export function isEnabled(state: UiState, intent: Intent): boolean {
     case 'hold':
       return !state.replay;
     case 'pane-step':
-      // It closes what lies over the panes, and with it what was typed there.
+      // Switching panes closes all layers, which would discard the typed text.
       return scopesOf(state)[0] !== 'text';
     case 'pane':
     case 'refresh':
@@ -75,10 +75,10 @@ export function isEnabled(state: UiState, intent: Intent): boolean {
     }
   }
 }
-/** Dialogs in which nothing moves. */
+/** Dialogs with nothing to select or scroll. */
 const still: ReadonlySet<Layer['kind']> = new Set(['confirm', 'heal', 'leave', 'log-time', 'log-save', 'action-ask']);
 
-/** Whether there is such a key at all: with --read-only none that changes anything, without logs none of them. */
+/** Whether a binding is available at all. For example, --read-only removes keys that change the stack. */
 export function isOffered(state: UiState, binding: Binding): boolean {
   if (binding.scope === 'sessions') return state.sessions && !state.replay;
   if (binding.intent.ui === 'hold') return !state.replay;

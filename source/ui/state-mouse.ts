@@ -3,10 +3,10 @@ import { atLine, scrolledInLog } from './logs/state-logs.ts';
 import { reduce } from './state.ts';
 import { isEnabled } from './state-keys.ts';
 
-/** Lines of a text that one turn of the wheel moves; rows and choices go by one. */
+/** Lines of text scrolled per wheel step. Row and menu selections move by one. */
 const wheelLines = 3;
 
-/** The state after a click: what is under it is selected, and nothing more. */
+/** Returns the state after a click, which only selects the target under the mouse. */
 export function clicked(state: UiState, spot: Spot, shown: Shown): UiState {
   if (spot.pane !== null) {
     const focused = focusedOn(state, spot, shown);
@@ -31,13 +31,13 @@ export function clicked(state: UiState, spot: Spot, shown: Shown): UiState {
   }
 }
 
-/** The state with the pane under the mouse in focus; a layer has it already. */
+/** Focuses the pane under the mouse. An open layer already has the focus. */
 export function focusedOn(state: UiState, { pane }: Spot, shown: Shown): UiState {
   if (pane === null || pane === state.pane) return state;
   return reduce(state, { ui: 'pane', to: pane }, shown);
 }
 
-/** The state after so many turns of the wheel over what is in focus: selections move by one each, of texts what is shown. */
+/** Returns the state after `by` wheel steps, which move the selection in lists and scroll the view in texts. */
 export function wheeled(state: UiState, by: number, shown: Shown): UiState {
   const top = state.layers.at(-1);
   if (!isEnabled(state, { ui: 'move', by })) return state;

@@ -21,7 +21,7 @@ import {
 } from './layers.ts';
 import { acceptedToggles, hushed, movedInLog, paused, searched } from './logs/state-logs.ts';
 
-/** The state after an intent. Pure; what an intent does to the world (asking everybody, ending) is the app's business. */
+/** Returns the state after an intent. Pure: the app performs side effects such as refreshing or exiting. */
 export function reduce(before: UiState, intent: Intent, shown: Shown): UiState {
   const state = unnoted(hushed(before));
   const top = state.layers.at(-1);
@@ -81,7 +81,7 @@ export function reduce(before: UiState, intent: Intent, shown: Shown): UiState {
 
 const nextSpan = { '10m': '2h', '2h': '24h', '24h': '10m' } as const;
 
-/** The state after text was typed or pasted. */
+/** Returns the state after text is typed or pasted. */
 export const insert = (state: UiState, text: string): UiState =>
   typed(hushed(state), (before) => (state.typing === 'anew' ? text : before + text));
 
@@ -93,7 +93,7 @@ function typed(before: UiState, change: (text: string) => string): UiState {
     return replaceTop(state, { ...top, typed: change(top.typed), trouble: null });
   const filter = change(filterOf(state));
   if (top === undefined) {
-    // Should the filter hide the selected row, it is the first match that is meant.
+    // If the filter hides the selected row, select the first match.
     const places = { ...state.places, [state.pane]: 0 };
     return { ...state, places, filters: { ...state.filters, [state.pane]: filter } };
   }
@@ -104,7 +104,7 @@ function typed(before: UiState, change: (text: string) => string): UiState {
   return 'filter' in top ? replaceTop(state, { ...top, filter, top: 0 }) : state;
 }
 
-/** `q` closes the top layer; at the root it asks while a drill or an action runs, and then quits. */
+/** `q` closes the top layer. On the overview it quits, asking first if a drill or an action is running. */
 function quit(state: UiState, shown: Shown): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'leave') return { ...state, ended: true };
@@ -116,7 +116,7 @@ function quit(state: UiState, shown: Shown): UiState {
     : { ...state, ended: true };
 }
 
-/** Esc unwinds: typing, the filter or search, a held screen (the past has a key of its own), marks, then the top layer. */
+/** Esc undoes one thing, the first that applies: typing, the filter or search, hold, marks, or the top layer. */
 function back(state: UiState, shown: Shown): UiState {
   const top = state.layers.at(-1);
   const asks = top !== undefined && top.kind !== 'drill' && !('filter' in top);
@@ -150,7 +150,7 @@ function moved(state: UiState, by: number, shown: Shown): UiState {
   const first = clamp(top.top, last);
   const at = shown.keys.indexOf(selectedEvent(state, shown.keys) ?? '');
   const to = clamp(at + by, shown.keys.length - 1);
-  // Events are selected one by one; past the last one, and where nothing is selected, it is the lines that move.
+  // The events screen moves its selection. Past either end, or without a selection, the lines scroll instead.
   if (top.kind !== 'events' || at < 0 || to === at) return replaceTop(state, { ...top, top: clamp(first + by, last) });
   const selected = { ...state.selected, timeline: shown.keys[to] ?? '' };
   return {
@@ -162,11 +162,11 @@ function moved(state: UiState, by: number, shown: Shown): UiState {
   };
 }
 
-/** The first line to show so that these are among those that show, moved no more than needed. */
+/** Returns the top line that brings the range into view with the least scrolling. */
 const inSight = ({ from, to }: { from: number; to: number }, first: number, page: number): number =>
   Math.min(from, Math.max(first, to - page));
 
-/** Another pane: the layers close, since they belong to what was focused. */
+/** Focuses another pane and closes all layers, because they belong to the previous pane. */
 function focus(state: UiState, pane: PaneId | undefined, shown: Shown): UiState {
   if (pane === undefined || !shown.panes.includes(pane)) return state;
   return { ...state, pane, layers: [], typing: false };
@@ -178,7 +178,7 @@ function opened(state: UiState, shown: Shown): UiState {
   return key === undefined ? state : layered(state, { kind: 'detail', pane: state.pane, key, top: 0, filter: '' });
 }
 
-/** The menu starts at the column sorted by, so that `s Enter` reverses. */
+/** Opens the sort menu at the current sort column, so that `s Enter` reverses the order. */
 function sortMenu(state: UiState, shown: Shown): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'sort') return moved(state, top.index + 1 < shown.lines ? 1 : -Infinity, shown);

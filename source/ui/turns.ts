@@ -1,6 +1,6 @@
 export type Turns = ReturnType<typeof createTurns>;
 
-/** What comes from the terminal, each after the one before: while something is loaded for a key, the next ones wait. */
+/** Processes terminal input sequentially. While code is being loaded for one key, later input is queued. */
 export function createTurns() {
   const waiting: (() => void)[] = [];
   let loading = false;
@@ -9,7 +9,7 @@ export function createTurns() {
       if (loading) waiting.push(deed);
       else deed();
     },
-    /** Called within a turn, which goes on with `then` as soon as it is loaded. */
+    /** Call this from an input handler. It pauses the queue until `loaded` settles, then runs `then` or `failed` first. */
     wait(loaded: Promise<void>, then: () => void, failed: (error: unknown) => void): void {
       loading = true;
       const goOn = (deed: () => void): void => {

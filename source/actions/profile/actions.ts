@@ -43,7 +43,7 @@ function profileAction(file: ComposeFile, name: string): Action {
   };
 }
 
-/** Memory changes by the second: a figure stays as it was told until it is another one. */
+/** Keeps a fluctuating memory value at its last reported value until it changes by more than 25 %. */
 function steadily(): Steady {
   const told = new Map<string, number>();
   return (what, value) => {
@@ -55,7 +55,7 @@ function steadily(): Steady {
 }
 type Steady = (what: string, value: number) => number;
 
-/** A plan as a dialog shows it; two that mean the same are equal. */
+/** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
 function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, steady: Steady): Preview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
   const told = (what: string, value: number) => bytes(steady(what, value));

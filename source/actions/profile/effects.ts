@@ -14,7 +14,7 @@ type Change = {
   readonly moves: readonly Move[];
 };
 
-/** Who is concerned, what is interrupted and for how long, and what is no longer redundant: sentences. Pure. */
+/** Describes in sentences the affected members, the expected downtime and any loss of redundancy. Pure. */
 export function effectsOf(change: Change): readonly string[] {
   const { coming, leavers, moves } = change;
   if (coming.length === 0 && leavers.length === 0) return ['everything of it is there already'];
@@ -34,7 +34,7 @@ function applications(leavers: readonly Leaver[]): readonly string[] {
   return names.length === 0 ? [] : [`${list(names)} no longer answer${names.length === 1 ? 's' : ''}`];
 }
 
-/** By the compose file. */
+/** Whether members of the system leave or join, and how many remain, according to the compose file. */
 function sizesOf({ system }: Operated, { facts: { project }, wanted, leavers, coming }: Change): Sizes {
   const of = (service: Parameters<typeof roleOf>[0]) => roleOf(service) === system;
   return {
@@ -44,7 +44,7 @@ function sizesOf({ system }: Operated, { facts: { project }, wanted, leavers, co
   };
 }
 
-/** Only what surely does not fit: of limits a quarter is what members were measured to use. */
+/** Warns only of a certain memory shortage. An unmeasured service counts a quarter of its limit (typical usage). */
 function tightness({ facts, coming, leavers }: Change): readonly string[] {
   const { availableBytes, knownMemory, project, seen } = facts;
   if (availableBytes === null) return [];
@@ -58,7 +58,7 @@ function tightness({ facts, coming, leavers }: Change): readonly string[] {
   return [`this machine has ${bytes(availableBytes)} of memory left, and what starts needs ${bytes(needs)}`];
 }
 
-/** What could not be known, because the stack has not the roles that are watched: sentences. Pure. */
+/** Describes in sentences the effects that cannot be predicted because services were not recognised. Pure. */
 export function unknownOf({ systems, seen, containers }: ProfileFacts, leavers: readonly Leaver[]): readonly string[] {
   const strangers = leavers.filter(({ role }) => role === null).map(({ service }) => service);
   const holding = systems.filter(({ holdsData }) => holdsData);

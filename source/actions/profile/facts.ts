@@ -12,7 +12,7 @@ import type { ActionMeans, ComposeMeans, Seen } from '../../systems/kit/types.ts
 import { type Operated, operated } from '../operated.ts';
 import { type KnownMemory, readKnownMemory } from './memory.ts';
 
-/** A container of the project, by the service it was made for. */
+/** An existing container of the project, with the Compose service that it belongs to. */
 export type Existing = {
   readonly name: string;
   readonly service: string;
@@ -20,25 +20,25 @@ export type Existing = {
   readonly state: ContainerState;
 };
 
-/** Of the systems' live configurations, what a plan depends on. */
+/** The parts of each system's live configuration that a plan depends on. */
 export type Settings = Readonly<Partial<Record<System, Fields>>>;
 
-/** Everything that a plan is made of. */
+/** All inputs needed to plan a profile change. */
 export type ProfileFacts = {
   readonly systems: readonly Operated[];
   readonly project: Pick<ComposeProject, 'name' | 'file' | 'own'>;
-  /** null: nothing of it was seen yet. */
+  /** null if the stack has not been polled yet. */
   readonly seen: Seen | null;
   readonly containers: readonly Existing[];
   readonly settings: Settings;
   readonly knownMemory: KnownMemory;
-  /** Of the machine; null: the engine is elsewhere. */
+  /** Available memory of this machine; null if the engine is remote. */
   readonly availableBytes: number | null;
-  /** Sentences: what must be changed first, by what the plan itself can't see. */
+  /** Messages about blockers that the planner cannot detect itself and that must be fixed first. */
   readonly inTheWay: readonly string[];
 };
 
-/** Looks at everything, changes nothing. `wanted` is a profile that the file has. @throws StackError */
+/** Gathers the inputs of a plan without changing anything. `wanted` must be a defined profile. @throws StackError */
 export async function readProfileFacts(means: ActionMeans, wanted: string): Promise<ProfileFacts> {
   const { project } = await means.compose();
   const [access, systems] = await Promise.all([means.access(), operated()]);
@@ -65,7 +65,7 @@ export async function readProfileFacts(means: ActionMeans, wanted: string): Prom
   };
 }
 
-/** Where there is none of a system, or none that answers, nothing is set. */
+/** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
 async function readSettings(systems: readonly Operated[], access: readonly Access[]): Promise<Settings> {
   const read = systems.map(async ({ system, leaving }) => [
     system,
@@ -81,7 +81,7 @@ const existingOf = (details: ContainerDetails): Existing => ({
   state: details.container.state,
 });
 
-/** Those without a container that runs, or will again by itself. */
+/** Returns the wanted services that must be started: those without a running, restarting or paused container. */
 export function comingOf(
   wanted: readonly ComposeService[],
   containers: readonly Existing[],
@@ -92,17 +92,17 @@ export function comingOf(
   return wanted.filter(({ name }) => !there.has(name));
 }
 
-/** An earlier change is still taking effect, so that a plan might be another in a moment. Pure. */
+/** Whether an earlier change is still taking effect, so that a plan made now could soon be outdated. Pure. */
 export const isSettling = ({ systems, seen, settings }: Pick<ProfileFacts, 'systems' | 'seen' | 'settings'>): boolean =>
   seen !== null && systems.some(({ system, leaving }) => leaving?.settling?.(seen, settings[system] ?? {}));
 
-/** What the watch sees, where it is this project. */
+/** Returns the monitor's current state, or null if the monitor is not watching this project. */
 function seenOf(means: ActionMeans, project: string): Seen | null {
   const seen = means.seen();
   return seen?.snapshot.stack === project ? seen : null;
 }
 
-/** Why what comes could not be started. */
+/** Returns the problems that would prevent the new services from starting. */
 async function startTroubles(
   { env, engine, cli }: ActionMeans,
   {
@@ -126,7 +126,7 @@ async function startTroubles(
   const absent = [...new Set(built.filter(({ image }) => !there.has(image)).map(({ image }) => image))];
   const up = project.own ? `run paws-top up ${wanted}, which builds it` : 'build it first';
   const findings = await preflight({
-    // The network is there already, and its own route is no clash.
+    // Skip the subnet check: the network already exists, and its own route is not a conflict.
     project: { ...project, file: { ...project.file, subnets: [] } },
     profile: wanted,
     services: coming,

@@ -9,20 +9,20 @@ import { type Moves, movesFor } from './leave-moves.ts';
 
 export type Leaving = {
   readonly means: ActionMeans;
-  /** Services. */
+  /** Names of the services that remain. */
   readonly staying: ReadonlySet<string>;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
 };
 
-/** How long those that stay may take until they could take over. */
+/** Timeout for the remaining members to become ready to take over. */
 const readyDeadlineMs = 60_000;
 const clearDeadlineMs = 10_000;
 
 /**
- * Has those who lead hand over to members that stay, so that those that leave hold nothing. Nobody has to: nothing is done.
- * What is changed for a while stands in the journal before, and is put back whatever fails. @throws StackError; the signal's
- * reason when aborted
+ * Switches leadership over to members that remain, so that no departing member is a leader. Does nothing if no
+ * switchover is needed. Temporary changes are journaled first and are undone even on failure. @throws StackError, or
+ * the signal's reason when aborted
  */
 export async function moveLeadership({
   onStep = () => {},
@@ -47,7 +47,7 @@ export async function moveLeadership({
   return moves;
 }
 
-/** As soon as it is seen who leads, and who takes over is ready to; what stands in the way may pass, for a moment. */
+/** Returns the moves once the leaders are known and the candidates are ready. Waits briefly for blockers to clear. */
 async function movesOnceReady({ means, staying, signal }: Leaving): Promise<Moves> {
   const all = await operated();
   const look = (now: Seen): Moves => movesFor(all, now, staying);
@@ -71,8 +71,8 @@ async function movesOnceReady({ means, staying, signal }: Leaving): Promise<Move
 }
 
 /**
- * One after the other, but for what nobody notices: that goes on beside. Where one fails, the next don't begin, and all that did
- * are over when this rejects. `rest`: what is to be over, however it ends, before anybody is stopped.
+ * Runs the moves one by one; parts that clients do not notice run concurrently. After a failure, later moves do not
+ * start, and this rejects once the started ones end. `rest` collects work that must settle before any member stops.
  */
 async function moveAll(
   leaving: Leaving & { readonly onStep: (kind: string) => void },
@@ -85,7 +85,7 @@ async function moveAll(
     const before = last;
     const turn = () => before.then(() => signal.throwIfAborted());
     last = run({ ...leaving, turn }).then(() => {
-      // Not awaited here: until what was changed is put back, writes may be acknowledged that nobody will have.
+      // Not awaited here: until the temporary changes are undone, acknowledged writes may be lost.
       const follows = formerFollows(leaving, move);
       follows.catch(() => {}); // awaited below
       rest.push(follows);

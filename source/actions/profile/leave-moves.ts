@@ -4,12 +4,12 @@ import type { Seen } from '../../systems/kit/types.ts';
 import { nearestFirst, type Operated } from '../operated.ts';
 import type { Settings } from './facts.ts';
 
-/** `missing`: sentences, why members can't leave. */
+/** `missing` holds messages that explain why members cannot be removed. */
 export type Moves = { readonly moves: readonly Move[]; readonly missing: readonly string[] };
 
 /**
- * Which leaderships move, and to whom, when only these services stay. Where nobody of a system stays none of its moves.
- * Pure.
+ * Plans which leaderships must move, and to which members, when only the `staying` services remain. A system with no
+ * remaining members needs no move. Pure.
  */
 export function movesFor(
   all: readonly Operated[],
@@ -37,7 +37,7 @@ export function movesFor(
   };
 }
 
-/** The service behind a member's container, which is what stays or leaves. */
+/** Returns the Compose service of a member's container; profiles add and remove services, not members. */
 function serviceOf(seen: Seen, system: System, name: string): string {
   const container = seen.snapshot[system]?.find((member) => member.name === name)?.container;
   return seen.snapshot.containers.find((row) => row.name === container)?.service ?? name;

@@ -3,30 +3,30 @@ import { requireSuccess } from '../../engine/compose/compose.ts';
 import type { Run } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
 
-/** A container that leaves. */
+/** A container that the profile change removes. */
 export type Leaver = {
   readonly name: string;
   readonly service: string;
   readonly role: ContainerRole;
-  /** Commits wait for it: others go before, so that they don't wait twice. */
+  /** Whether it is a synchronous replica. Other members are removed first, so that commits do not stall twice. */
   readonly confirms: boolean;
 };
 
-/** In the order in which they go. Pure. */
+/** Sorts containers into the order in which they are removed. Pure. */
 export function inLeavingOrder(leavers: readonly Leaver[]): readonly Leaver[] {
   const rank = ({ role, confirms }: Leaver) => 2 * order.indexOf(role) + Number(confirms);
   return leavers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
 }
-/** Clients before servers; Sentinels before the Redis nodes, whose going they would answer with a failover; etcd last. */
+/** Clients before servers; Sentinels before Redis nodes, whose removal would trigger a failover; etcd last. */
 const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toReversed()];
 const collator = new Intl.Collator('en', { numeric: true });
 
-/** As it is run, for a plan. */
+/** Returns the removal commands as shown in a plan. */
 export const removeLiteral = ({ name }: Pick<Leaver, 'name'>): string => `docker stop ${name}; docker rm ${name}`;
 
 /**
- * Stops and removes these, one after the other in the order given; their volumes stay. One that is gone already is none.
- * @throws StackError; the signal's reason when aborted, with the container that it was at stopped at most
+ * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored. @throws
+ * StackError, or the signal's reason when aborted, which may leave the current container stopped
  */
 export async function removeServices({
   cli,
@@ -51,5 +51,5 @@ export async function removeServices({
     }
   }
 }
-/** Beyond any container's grace. */
+/** Longer than any container's stop grace period. */
 const removeDeadlineMs = 120_000;

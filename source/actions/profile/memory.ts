@@ -4,12 +4,12 @@ import { stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { Report } from '../../stack/report.ts';
 import { fieldsOf, numberOrNull } from '../../systems/kit/fields.ts';
 
-/** What each service used when it was last seen here, bytes. */
+/** The last measured memory usage of each service on this machine, in bytes. */
 export type KnownMemory = Readonly<Record<string, number>>;
 
 const pathOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDir(env, project), 'memory.json');
 
-/** Empty where nothing was ever measured. */
+/** Returns an empty record if nothing has been measured yet. */
 export async function readKnownMemory(env: NodeJS.ProcessEnv, project: string): Promise<KnownMemory> {
   const text = await readFile(pathOf(env, project), 'utf8').catch(() => '{}');
   const services = Object.entries(fieldsOf(parsed(text)));
@@ -21,7 +21,7 @@ export async function readKnownMemory(env: NodeJS.ProcessEnv, project: string): 
   );
 }
 
-/** Remembers what runs now beside what ran before; it only serves estimates, so a disk that refuses is no failure. */
+/** Merges current memory usage into the saved values. Write errors are ignored: the values only feed estimates. */
 export async function rememberMemory(
   env: NodeJS.ProcessEnv,
   project: string,
@@ -38,6 +38,6 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return null; // half written by something else: then nothing is known
+    return null; // partly written by another process: treat it as empty
   }
 }

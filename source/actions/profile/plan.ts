@@ -13,8 +13,8 @@ import { inLeavingOrder, type Leaver, removeLiteral } from './leave-remove.ts';
 import type { ProfilePlan } from './types.ts';
 
 /**
- * What a change to this profile does, by what is there: started are those of it that don't run, removed the others, after
- * leadership has moved to those that stay. So it is also how a change that was cut short goes on. Pure.
+ * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
+ * then remove the other services. Planning again therefore resumes an interrupted change. Pure.
  */
 export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
   const { systems, project, seen, containers, settings } = facts;
@@ -45,7 +45,7 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
   };
 }
 
-/** The former leader goes first: commits don't wait for it, and need not wait for another twice. */
+/** Lists the containers to remove. The former leader goes first: commits do not wait for it, so they stall only once. */
 function leaversOf(
   { systems, project, seen, containers }: ProfileFacts,
   staying: ReadonlySet<string>,
@@ -80,7 +80,7 @@ const removeStep = (leaver: Leaver): ProfileStep => ({
   literal: removeLiteral(leaver),
 });
 
-/** Those who stay have to be told that others are gone for good. */
+/** Returns the steps that make the remaining members forget the permanently removed ones. */
 function forgetSteps(
   { systems, seen }: ProfileFacts,
   staying: ReadonlySet<string>,
@@ -120,14 +120,14 @@ function memoryOf(
   };
 }
 
-/** What `up` has to do first is all there is to say. */
+/** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
 function missingOf(facts: ProfileFacts, wanted: string, others: readonly string[]): readonly string[] {
   if (!lifeless(facts)) return [...new Set([...facts.inTheWay, ...others])];
   const { name } = facts.project;
   return [`"${name}" does not run, or not all of its core: run paws-top up ${wanted}, which also knows who may lead`];
 }
 
-/** With none of a system there, who may lead is known from its data alone, and that is what `up` looks at. */
+/** Whether all members of a data store are down. Only `up` can then decide from their data which one may be leader. */
 function lifeless({ systems, project, containers }: ProfileFacts): boolean {
   const roles = new Set(project.file.services.map(roleOf));
   return systems.some(({ system, holdsData }) => {
@@ -145,7 +145,7 @@ function paused({ containers }: ProfileFacts): readonly string[] {
   ];
 }
 
-/** Before anything leaves, those that stay must be known to be well. */
+/** Reports remaining members that do not respond: they must be healthy before any service is removed. */
 function silent({ systems, project, seen, containers }: ProfileFacts, staying: ReadonlySet<string>): readonly string[] {
   const leaves = containers.some(
     ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),

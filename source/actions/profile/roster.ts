@@ -6,7 +6,7 @@ import { roleOf } from '../../systems/find/survey.ts';
 import type { Rostered } from '../../systems/kit/actions/needed.ts';
 import { systems } from '../../systems/systems.ts';
 
-/** Names of the engine's volumes that belong to the project, by their key in the compose file. @throws StackError */
+/** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
 export async function volumesOf(cli: Run, project: string): Promise<ReadonlyMap<string, string>> {
   const label = `label=com.docker.compose.project=${project}`;
   const ask = async (...words: readonly string[]): Promise<readonly string[]> => {
@@ -14,14 +14,14 @@ export async function volumesOf(cli: Run, project: string): Promise<ReadonlyMap<
     return stdout.split('\n').flatMap((line) => line.trim() || []);
   };
   const names = await ask('ls', '--quiet', '--filter', label);
-  // Podman's list has no single labels.
+  // Podman's `volume ls` cannot print individual labels, so use `volume inspect`.
   const format = '{{index .Labels "com.docker.compose.volume"}} {{.Name}}';
   const pairs =
     names.length === 0 ? [] : (await ask('inspect', '--format', format, ...names)).map((line) => line.split(' '));
   return new Map(pairs.flatMap(([key = '', name = '']) => (key === '' || name === '' ? [] : [[key, name] as const])));
 }
 
-/** Everybody that the compose file knows; `staying` are the services of the wanted profile. */
+/** Lists every member defined in the compose file; `staying` holds the services of the wanted profile. */
 export function rosterFrom(
   { file }: Pick<ComposeProject, 'file'>,
   staying: readonly ComposeService[],

@@ -16,19 +16,19 @@ export type ProfileRun = {
   readonly plan: ProfilePlan;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
-  /** Each step as it begins. */
+  /** Called when each step starts. */
   readonly onStep?: (step: ProfileStep) => void;
-  /** Where the step is: nothing that need be kept. */
+  /** Receives transient progress text for the current step; it does not need to be logged. */
   readonly onDetail?: (text: string) => void;
 };
 
 const okDeadlineMs = 120_000;
-/** Who has to find together does so by then; then they are asked to forget. */
+/** Time allowed for the members to converge on their own, before they are made to forget removed peers. */
 const agreeMs = 20_000;
 
 /**
- * Does what the plan says, each step awaited before the next begins. Where one fails, what was changed for a while is put
- * back and nothing further is done: the same change then goes on from there. @throws StackError; the signal's reason
+ * Runs the steps of the plan one by one. If a step fails, temporary changes are undone and the run stops; running the
+ * same profile change again resumes it. @throws StackError, or the signal's reason when aborted
  */
 export async function runProfile(run: ProfileRun): Promise<void> {
   const { means, plan, say, signal, onStep = () => {} } = run;
@@ -49,7 +49,7 @@ export async function runProfile(run: ProfileRun): Promise<void> {
     if (of('start').length > 0) await settleFirst(means);
     const leaving = of('remove');
     if (leaving.length > 0) {
-      // Also where none was planned: roles may have moved since.
+      // Run this even if no switchover was planned: the leaders may have changed since.
       const moving = (kind: string) => onStep(of(kind)[0] ?? unplanned(kind));
       await moveLeadership({ means, staying, say, signal, onStep: moving });
       await remember();
@@ -93,7 +93,7 @@ async function remove(
   }
 }
 
-/** Everybody of the profile runs, nobody else of the project is there, and the verdict is ok. */
+/** Waits until every service of the profile exists, no other profile is detected, and the verdict is ok. */
 async function becomeOk(
   { means, plan, say, signal }: ProfileRun,
   staying: ReadonlySet<string>,

@@ -2,25 +2,25 @@ import type { System } from '../../base/topology.ts';
 import type { ProfileStep } from '../../systems/kit/actions/leaving.ts';
 
 export type ProfilePlan = {
-  /** As known from what runs; null: nothing, or nothing that fits. */
+  /** The current profile, inferred from the containers; null if there are none or no profile matches. */
   readonly from: string | null;
   readonly to: string;
   readonly steps: readonly ProfileStep[];
   readonly memory: {
-    /** Of those that start: as measured when they last ran here, else their limits; `measured` says which. */
+    /** Memory for the new services: their last measured usage, or else their limits (see `measured`). */
     readonly needsBytes: number;
-    /** What those that leave use now. */
+    /** Memory currently used by the services that will be removed. */
     readonly freesBytes: number;
     readonly measured: boolean;
-    /** Of the machine; null: the engine is elsewhere. */
+    /** Available memory of this machine; null if the engine is remote. */
     readonly availableBytes: number | null;
   };
-  /** Leaderships that move. */
+  /** The planned leader switchovers. */
   readonly moves: readonly { readonly system: System; readonly from: string; readonly to: string }[];
-  /** Sentences: what stays available, what is interrupted and for how long, what is no longer redundant. */
+  /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
   readonly effects: readonly string[];
-  /** Sentences: what could not be known, because the stack has not our roles. */
+  /** Messages about effects that cannot be predicted because services were not recognised. */
   readonly unknown: readonly string[];
-  /** Sentences: why it can't be done now; empty: it can. */
+  /** Messages that explain why the plan cannot run now; empty if it can. */
   readonly missing: readonly string[];
 };

@@ -1,7 +1,7 @@
-/** Removes possible secrets from commands that consist of arguments: those of Redis and of the shell. */
+/** Redacts possible secrets in Redis commands and shell commands. */
 import { mentionsSecret } from './secret-words.ts';
 
-/** Keeps a plain name, and the name in `NAME=value` or `token:value`. Structured text that mentions a secret is hidden whole. */
+/** Keeps a plain name, and the name in `NAME=value` or `token:value`. Fully redacts structured text with a secret. */
 function redactArgument(argument: string): string {
   const text = withoutUrlPassword(argument);
   if (!mentionsSecret(text)) return text;
@@ -12,7 +12,7 @@ function redactArgument(argument: string): string {
   return head === text ? text : '…';
 }
 
-/** Up to the last `@`, because people leave `/` and `@` in passwords unescaped. */
+/** Redacts a URL's password up to the last `@`, because users often leave `/` and `@` in passwords unescaped. */
 function withoutUrlPassword(text: string): string {
   const scheme = text.indexOf('://');
   const [colon, at] = [text.indexOf(':', scheme + 1), text.lastIndexOf('@')];
@@ -28,9 +28,9 @@ export function redactRedisCommand(words: readonly string[]): string {
   return words.map((word, index) => (index > lastVisible ? '…' : redactArgument(word))).join(' ');
 }
 
-/** A word of the shell with its quoted parts; a quote may be left open. */
+/** Matches one shell argument, including its quoted parts; a quote may be unterminated. */
 const shellWord = /(?:[^\s'"\\]+|\\.?|'[^']*'?|"(?:[^"\\]+|\\.?)*"?)+/gs;
-/** More than is ever displayed. */
+/** Longer than any command that is displayed. */
 const maxCommandLength = 4_000;
 
 /** Hides values, quoted SQL that mentions a secret, and the word after an option such as `--password`. */

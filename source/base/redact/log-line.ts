@@ -4,7 +4,7 @@ import { redactSql } from './sql.ts';
 const sqlStart =
   /\b(?:STATEMENT|QUERY|statement|[Pp]arameters|execute \S{1,70}|was running|Process \d{1,10}): |\b(?=(?:password|PASSWORD) +(?:[Ee]?'|\$\w{0,63}\$))/;
 
-/** Redacts the SQL in a line of a server log. The statement may go on in the next line, so it counts as truncated. */
+/** Redacts the SQL in a server log line. The statement may continue on the next line, so it is treated as truncated. */
 export function redactLoggedSql(line: string): string {
   const found = sqlStart.exec(line);
   if (found === null) return line;

@@ -3,14 +3,14 @@
 export type SqlToken = {
   readonly kind: 'space' | 'comment' | 'string' | 'identifier' | 'word' | 'number' | 'parameter' | 'symbol';
   readonly text: string;
-  /** It has no certain end, and so takes the rest of the text. */
+  /** The token is unterminated or its end is ambiguous, so it extends to the end of the text. */
   readonly isOpen: boolean;
 };
 
 /** Returns the index after the token whose opening delimiter ends at `from`, or -1. */
 type FindEnd = (sql: string, from: number, opening: string) => number;
 
-/** In order of precedence. PostgreSQL treats every non-ASCII character as a letter (src/backend/parser/scan.l). */
+/** Highest precedence first. PostgreSQL treats every non-ASCII character as a letter (src/backend/parser/scan.l). */
 const rules: readonly (readonly [SqlToken['kind'], RegExp, FindEnd?])[] = [
   ['space', /[ \t\n\r\f\v]+/y],
   ['comment', /--[^\n\r]*/y],
@@ -24,7 +24,7 @@ const rules: readonly (readonly [SqlToken['kind'], RegExp, FindEnd?])[] = [
   ['symbol', /[\s\S]/y],
 ];
 
-/** The texts of the tokens, joined, are the input. */
+/** Splits SQL into tokens losslessly: concatenating their texts reproduces the input. */
 export function tokenizeSql(sql: string): readonly SqlToken[] {
   const tokens: SqlToken[] = [];
   for (let start = 0; start < sql.length; ) {
@@ -42,8 +42,8 @@ export function tokenizeSql(sql: string): readonly SqlToken[] {
 }
 
 /**
- * Outside E'', the meaning of `\'` depends on the session's standard_conforming_strings, which we cannot see, and on whether the
- * string continues an E'' on the line before. Such a string has no certain end.
+ * Outside E'', the meaning of `\'` depends on the session's standard_conforming_strings, which is unknown here, and on
+ * whether the string continues an E'' from the previous line. The end of such a string is ambiguous.
  */
 function endOfString(sql: string, from: number, opening: string): number {
   const hasEscapes = /^e/i.test(opening);

@@ -1,6 +1,6 @@
 /**
- * Removes possible secrets from SQL. Only a parser with the catalogue could tell which value goes to which column, so a statement
- * that may involve a secret loses all its values. Other statements lose the strings whose purpose they do not state.
+ * Redacts possible secrets in SQL. Matching values to columns would need a parser and the catalogue, so all values are
+ * redacted in a statement that may involve a secret. In other statements, only strings of unclear purpose are.
  */
 import { mentionsSecret, separateWords } from './secret-words.ts';
 import { type SqlToken, tokenizeSql } from './sql-tokens.ts';
@@ -10,7 +10,7 @@ const sqlHints =
   /(?<![a-z])(?:key|hash|salt|md5|sha\d+|digest|hmac|scram|dblink|conninfo|connection|dsn|program|identified)(?![a-z])|:\/\/|u&["']/i;
 const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(separateWords(text));
 
-/** Parentheses after any other name may hold the arguments of `login('ann', '…')`. */
+/** Keywords and functions with harmless arguments. Any other name may be a call such as `login('ann', '…')`. */
 const transparent = new Set(
   `all and any array as between by case cast check coalesce current_setting currval date_part date_trunc default distinct else except
   exists extract filter from greatest having ilike in intersect join lateral least like lower materialized nextval not nullif on or
@@ -19,14 +19,14 @@ const transparent = new Set(
   ),
 );
 
-/** `isTruncated`: the missing part may be what names the secret. */
+/** If `isTruncated`, all strings are redacted, because the missing part may be the one that mentions a secret. */
 export function redactSql(sql: string, isTruncated = false): string {
   const hidesAll = isSensitive(sql);
   if (!hidesAll && !/['$]/.test(sql)) return sql;
   return redactTokens(tokenizeSql(sql), hidesAll, isTruncated);
 }
 
-/** A plan repeats the values of its statement, often without the words that marked them. */
+/** Redacts an EXPLAIN plan, which repeats the statement's values, often without the names that mark them as secret. */
 export function redactPlan(plan: string, statement: string): string {
   const tokens = tokenizeSql(plan);
   // Capitalised words are EXPLAIN's own, as in "Hash Join" and "Sort Key".
@@ -34,7 +34,7 @@ export function redactPlan(plan: string, statement: string): string {
   return redactTokens(tokens, isSensitive(names.join('')) || redactSql(statement) !== statement, false);
 }
 
-/** PostgreSQL's messages quote the offending part of a statement: `invalid input syntax for type integer: "…"`. */
+/** Redacts the parts of a statement that a PostgreSQL error quotes: `invalid input syntax for type integer: "…"`. */
 export function redactSqlError(message: string, statement: string): string {
   const visible = redactSql(statement);
   const [start = '', ...pieces] = message.split('"');
@@ -72,7 +72,7 @@ function hasInsertWithoutColumns(code: readonly SqlToken[]): boolean {
   });
 }
 
-/** Arguments of functions, procedures and prepared statements, and strings that hold code with strings of its own. */
+/** Yields string arguments of functions, procedures and prepared statements, and strings containing nested strings. */
 function* opaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
   const isInCall: boolean[] = [];
   for (const [index, token] of code.entries()) {
@@ -87,11 +87,11 @@ function* opaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
 function hasNestedString(literal: string): boolean {
   const delimiter = literal.startsWith('$') ? '$' : "'";
   const body = literal.slice(literal.indexOf(delimiter, delimiter === '$' ? 1 : 0) + 1, -1);
-  // The closing tag of a dollar quote leaves one `$` in `body`; one apostrophe, as in O''Brien, makes no string.
+  // The closing tag of a dollar quote leaves one `$` in `body`; a single apostrophe, as in O''Brien, is not a string.
   return /'[^']+'|\$\w*\$./s.test(body);
 }
 
-/** PINs and codes. Short numbers stay, as do limits and those compared with a harmless name: `id = 4711`, `rows=1200`. */
+/** Finds possible PINs and codes. Skips short numbers, limits and values of harmless names: `id = 4711`, `rows=1200`. */
 const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
   code.filter(({ kind, text }, index) => {
     if (kind !== 'number' || text.length < 3) return false;
@@ -100,7 +100,7 @@ const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
     return !(before?.text === '=' && isName(name) && /(?:^"?|_)(?:id|cost|rows|width)"?$/i.test(name.text));
   });
 
-/** A failed statement stays in pg_stat_activity too: `password "hunter2"`, `password = hunter2`. */
+/** Yields wrongly quoted secrets such as `password "hunter2"`; failed statements also stay in pg_stat_activity. */
 function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
   const isAboutRole = isRoleStatement(code);
   for (const [index, token] of code.entries()) {
@@ -116,7 +116,7 @@ function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
   }
 }
 
-/** A password that lacks quotes, or has an unescaped one, falls apart into tokens: `password my-s3cret`, `password 'it's me'`. */
+/** Yields the tokens of a password that is unquoted or badly escaped: `password my-s3cret`, `password 'it's me'`. */
 function* brokenPasswords(tokens: readonly SqlToken[]): Iterable<SqlToken> {
   const start = tokens.findIndex((token, index) => {
     if (lower(token) !== 'password' || tokens[index + 1]?.kind !== 'space') return false;

@@ -7,11 +7,11 @@ import type { Diagnosis } from '../../systems/kit/check.ts';
 import { composeProject } from '../action-means.ts';
 import type { Flags } from '../flags.ts';
 
-/** One examination; it connects anew and leaves nothing open. @throws StackError only where the engine's answers are none */
+/** Runs all doctor checks on its own connection. @throws StackError only if the engine's responses are malformed */
 export async function examine(means: {
   readonly flags: Flags;
   readonly env: NodeJS.ProcessEnv;
-  /** null: the stack with the most members. */
+  /** null selects the stack with the most members. */
   readonly project: string | null;
   readonly seen: () => Promise<DoctorFacts['seen']>;
 }): Promise<Diagnosis> {

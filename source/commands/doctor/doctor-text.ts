@@ -5,9 +5,8 @@ import { type Colour, finish, hung, paint, type TextOptions, wrap } from '../../
 const colours: Readonly<Record<Told['level'], Colour>> = { bad: 'red', warning: 'yellow' };
 
 /**
- * A diagnosis as `paws-top doctor` prints it: a block for each check that found something, then how many there were, then
- * what could not be looked at. Lines are no wider than `width` (40 at least), but for a command to run: that stays in one
- * piece. The last line is without an end.
+ * Formats a diagnosis for `paws-top doctor`: one block per check with findings, a summary, then what could not be
+ * checked. Lines wrap at `width` (at least 40), except commands to run. There is no trailing newline.
  */
 export function doctorText(diagnosis: Diagnosis, options: TextOptions): string {
   const { color } = options;

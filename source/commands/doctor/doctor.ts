@@ -2,16 +2,16 @@ import type { CommandMeans } from '../command-means.ts';
 import { examine } from './doctor-means.ts';
 import { doctorText } from './doctor-text.ts';
 
-/** sysexits.h: EX_UNAVAILABLE. */
+/** 69 is EX_UNAVAILABLE from sysexits.h. */
 const exit = { none: 0, findings: 1, noEngine: 69 } as const;
 
-/** `paws-top doctor`: 0 nothing found, 1 findings, 69 no engine; that is then a finding beside what the machine itself shows. */
+/** `paws-top doctor`. Exits 0 without findings, 1 with findings, or 69 without an engine (host checks still run). */
 export async function doctor({ flags, env, stdout, openWatch }: CommandMeans): Promise<number> {
   const seen = async () => {
     const watch = await openWatch();
     try {
       await watch.refresh();
-      // Who is held up, and by whom, is asked over a connection that stands.
+      // Poll twice: lock waits and their blockers are only queried over an already open connection.
       await watch.refresh();
       return watch.latest();
     } finally {

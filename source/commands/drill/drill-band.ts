@@ -8,12 +8,12 @@ const colours: Readonly<Record<Sign, Colour | undefined>> = {
   ...{ acked: 'green', failed: 'red', indeterminate: 'yellow', mixed: 'yellow', nothing: undefined },
 };
 
-/** What the signs of a band mean. */
+/** Legend for the symbols in the write timeline. */
 export const bandLegend = `${signs.acked} acknowledged  ${signs.failed} failed  ${signs.indeterminate} indeterminate  ${signs.mixed} some of each`;
 
 /**
- * The writes of a system on one line, each column a slice of time, with the moments above and the prediction and seconds
- * below. Indented by two.
+ * Draws a system's writes as a one-line timeline (the "band"), one time slice per column. Phase markers go above it;
+ * the predicted range and the time axis go below. Indented by two spaces.
  */
 export function bandLines({ lane, phases, predicted }: SystemResult, { color, width }: TextOptions): string[] {
   const columns = Math.min(width - 2, 100);
@@ -25,7 +25,7 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
 
   const sums = Array.from({ length: columns }, () => ({ acked: 0, failed: 0, indeterminate: 0 }));
   lane.acked.forEach((acked, index) => {
-    // Where a slice is wider than a column, it fills all of its columns.
+    // A slice that is wider than one column fills every column it covers.
     const from = columnOf(lane.fromMs + index * lane.sliceMs);
     const to = lane.sliceMs <= perColumn ? from : columnOf(lane.fromMs + (index + 1) * lane.sliceMs - 1);
     for (let column = from; column <= to; column += 1) {
@@ -77,7 +77,7 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
   }
 }
 
-/** What the letters above a band mean. */
+/** Legend for the phase markers above the write timeline. */
 export const momentLegend = '▲ injected  D detected  E elected  W writable  R redundant';
 
 function signOf({ acked, failed, indeterminate }: { acked: number; failed: number; indeterminate: number }): Sign {
@@ -87,7 +87,7 @@ function signOf({ acked, failed, indeterminate }: { acked: number; failed: numbe
   return acked > 0 ? 'acked' : failed > 0 ? 'failed' : 'indeterminate';
 }
 
-/** Equal neighbours as one. */
+/** Run-length encodes the symbols. */
 function runs(all: readonly Sign[]): { sign: Sign; length: number }[] {
   const found: { sign: Sign; length: number }[] = [];
   for (const sign of all) {
@@ -105,7 +105,7 @@ function put(cells: string[], from: number, text: string): void {
   for (const [index, sign] of [...text].entries()) cells[from + index] = sign;
 }
 
-/** Moments that fall together stand side by side, in their order; at the end of the line, to the left. */
+/** Puts a marker in the first free cell from `column` rightwards, or in the last free cell if there is none. */
 function putWhereFree(cells: string[], column: number, sign: string): void {
   const right = cells.findIndex((cell, index) => index >= column && cell === ' ');
   const at = right === -1 ? cells.lastIndexOf(' ') : right;

@@ -13,7 +13,7 @@ import { tellHistory } from './drill-history.ts';
 import { drillExit, type Outcome, tellResults } from './drill-results.ts';
 import { openGround } from './ground.ts';
 
-/** `paws-top drill`: lists, tells what was, or runs, with all that a run stands on opened and closed again. */
+/** `paws-top drill`: lists drills, prints past results, or runs drills, opening and closing their dependencies. */
 export async function drillCommand(options: CommandMeans): Promise<number> {
   const { flags, words, env, program, openWatch, stdout, interrupted } = options;
   if (flags.list) {
@@ -45,7 +45,7 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     stopWaiting = after(mostHealingMs, leaveToDeadMan);
   };
   signal.addEventListener('abort', leave, { once: true });
-  holdYoungGeneration(); // as for the screen: many drills take no more memory than one
+  holdYoungGeneration(); // as in the UI: keeps memory flat over many drills
   const watch = await openWatch();
   let ground: Awaited<ReturnType<typeof openGround>> | null = null;
   let outcome: Outcome;
@@ -68,7 +68,7 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
       signal,
     });
   } catch (error) {
-    if (signal.aborted) return 130; // before anything was broken
+    if (signal.aborted) return 130; // no fault has been injected yet
     if (!(error instanceof StackError) || error.kind !== 'precondition') throw error;
     process.stderr.write(`paws-top: ${error.message}\n`);
     return drillExit['not-run'];
@@ -78,18 +78,18 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     ground?.close();
     await watch.stop();
   }
-  // From here on nothing is left to undo, and whoever reads may be slow.
+  // Nothing is left to undo from here on, so a slow reader of the output must not block an interrupt.
   const enough = signal.aborted ? sleep(mostTellingMs) : whenAborted(signal);
   return Promise.race([tellResults(outcome, flags, stdout), enough.then(() => 130)]);
 }
 
-/** Who has ended a drill is told of it within this time, or not at all. */
+/** After an interrupt, the maximum time spent printing results. */
 const mostTellingMs = 5_000;
-/** Who ends a drill waits so long for its undo. */
+/** After an interrupt, the maximum time to wait for faults to be undone before the watchdog takes over. */
 const mostHealingMs = 15_000;
 function leaveToDeadMan(): never {
   process.stderr.write(
     'not everything is undone yet; it goes on without this process: paws-top heal says how far it is\n',
   );
-  process.exit(130); // as a shell tells of SIGINT
+  process.exit(130); // the shell's exit code for SIGINT
 }

@@ -4,12 +4,12 @@ import { StackError } from '../../base/errors.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 
-/** Asks a person; null where there is none to ask. */
+/** Prompts the user and returns the reply; null if there is no terminal. */
 export type Confirm = ((question: string) => Promise<string>) | null;
 
 /**
- * Resolves when a person has typed what is to be broken, or `--yes` stands for that; on an engine elsewhere the host's name,
- * or `--yes-remote`. @throws StackError `usage` where nobody can be asked, `precondition` when something else was typed
+ * Requires the user to type the target's name, or `--yes`; for a remote engine, the host name, or `--yes-remote`.
+ * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
 export async function confirmed(
   { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: Confirm; readonly signal: AbortSignal },
@@ -32,12 +32,12 @@ export async function confirmed(
     throw new StackError('precondition', `that is not ${word}: nothing was done`);
 }
 
-/** Asks on this terminal. */
+/** Creates a prompt on the given terminal; null if the streams are not TTYs. */
 export function askOn(input: NodeJS.ReadStream, output: NodeJS.WriteStream, signal: AbortSignal): Confirm {
   if (input.isTTY !== true || output.isTTY !== true) return null;
   return async (question) => {
     const lines = createInterface({ input, output });
-    // While it reads, Ctrl+C is a key like others.
+    // While readline is active, Ctrl+C arrives as a key press, so raise the signal explicitly.
     lines.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
       return await lines.question(question, { signal });

@@ -3,7 +3,7 @@ import { readHistory, readReportsSince } from '../../drills/report/history.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { historyText } from './drill-runs-text.ts';
 
-/** `drill [ID] --history`: the last runs of a drill, or of every drill that was run, and whether the newest was faster. */
+/** `drill [ID] --history`: prints recent runs of one or all drills, and whether the latest run was faster. */
 export async function tellHistory(
   options: TextOptions & {
     readonly env: NodeJS.ProcessEnv;
@@ -13,7 +13,7 @@ export async function tellHistory(
   },
 ): Promise<number> {
   const { env, project, drill, write } = options;
-  // The steps of drill files have ids that the catalogue does not know.
+  // Steps of drill files have ids that are not in the catalogue.
   const stored = drill === null ? (await readReportsSince(env, project, 0)).map((report) => report.drill) : [];
   const ids = drill === null ? new Set([...catalogue.map(({ id }) => id), ...stored]) : [drill];
   let told = 0;

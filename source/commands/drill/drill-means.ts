@@ -5,7 +5,7 @@ import { healJournals, isLeftBehind } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
 import { healingMeans } from '../stack/healing.ts';
 
-/** What the screen's drills are made of. */
+/** Builds the dependencies for running drills from the terminal UI. */
 export function drillMeans({
   drilling,
   apps,

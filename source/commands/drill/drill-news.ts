@@ -1,10 +1,10 @@
 import { seconds } from '../../drills/words.ts';
 import type { DrillProgress } from '../../systems/kit/drills/types.ts';
 
-/** Progress as lines that stay: each stage once, each moment once. */
+/** Returns a progress callback that prints each stage and each timeline entry once. */
 export function drillNews(stderr: { write(text: string): unknown }): (progress: DrillProgress) => void {
   let stage = '';
-  // By their words, since they stand in the order in which they came about, and some are known only later.
+  // Track entries by text, not by index: the timeline is sorted by time, and late entries are inserted in the middle.
   const told = new Map<string, number>();
   return (progress) => {
     if (progress.stage !== stage && progress.waitsFor !== '') {

@@ -3,7 +3,7 @@ import { limit, span } from '../../drills/words.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 
-/** What would be done to whom, what is predicted, and what stands in the way. */
+/** Formats a drill plan: the faults and their targets, the predicted downtime, and any blockers. */
 export function planText({ drill, breaks, predictions, tolerance, missing }: DrillPlan): string {
   const what = breaks.map(({ fault, targets }) => {
     const names = targets.map(({ name, container }) => `${name} (container ${container})`).join(' and ');

@@ -7,16 +7,16 @@ import type { Flags } from '../flags.ts';
 import { repeatText } from './drill-runs-text.ts';
 import { drillText, verdictLine } from './drill-text.ts';
 
-/** What came of everything that was asked for. */
+/** The results of all drills in one invocation. */
 export type Outcome = {
   readonly name: string;
   readonly runs: readonly DrillReport[];
-  /** What a chain asked for beyond what its drills expect, and did not get. */
+  /** Failures of the chain itself, such as an unmet `until` condition, as opposed to failures of its drills. */
   readonly broken: readonly string[];
-  /** Whether all of it could be run; for a dry run. */
+  /** For a dry run: whether every drill could be run. */
   readonly runnable: boolean;
   readonly stopped: boolean;
-  /** It was stopped before its last step had ended. */
+  /** The run was interrupted before its last step ended. */
   readonly unfinished?: boolean;
 };
 
@@ -28,7 +28,7 @@ export const drillExit: Readonly<Record<DrillVerdict, number>> = {
 };
 const interrupted = 130;
 
-/** Writes the files that were asked for, prints what came of it, and returns the exit code. */
+/** Writes the requested report files, prints the results and returns the exit code. */
 export async function tellResults(
   outcome: Outcome,
   flags: Flags,
@@ -42,7 +42,7 @@ export async function tellResults(
       ? [{ verdict: 'inconclusive', why: 'stopped before the last step' } as const]
       : []),
   ];
-  // First, since whoever reads what is printed may be slow, or gone.
+  // Write the files first, because the reader of stdout may be slow or gone.
   const unwritten = await putReports(runs, problems, flags).then(
     () => null,
     (error: unknown) => error,
@@ -75,7 +75,7 @@ async function putReports(runs: readonly DrillReport[], problems: readonly StepP
 
 const sameDrill = (runs: readonly DrillReport[]): boolean => runs.every(({ drill }) => drill === runs[0]?.drill);
 
-/** Different drills have no figure in common but how they ended. */
+/** Lists only the verdicts, since different drills have no comparable metrics. */
 function tallyText(runs: readonly DrillReport[]): string {
   const width = Math.max(...runs.map(({ drill }) => drill.length));
   const rows = runs.map(

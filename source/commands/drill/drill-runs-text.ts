@@ -7,7 +7,7 @@ import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.t
 import { type Colour, cell, finish, heading, right, type TextOptions, table } from '../../text/plain-table.ts';
 import { named, verdictLine } from './drill-text.ts';
 
-/** Several runs of a drill as `drill --repeat N` prints them: how they ended, and minimum, median and maximum by system. */
+/** Formats the runs of `drill --repeat N`: their verdicts, and the minimum, median and maximum per system. */
 export function repeatText({ drill, runs, summary }: Repeated, options: TextOptions): string {
   const opts = { ...options, width: Math.max(40, options.width) };
   const ended = Object.entries(summary.verdicts).flatMap(([verdict, times]) =>
@@ -53,8 +53,8 @@ const colours: Readonly<Record<DrillVerdict, Colour | undefined>> = {
 };
 
 /**
- * The last runs of a drill as `drill --history` prints them: whether the newest was faster or slower than the earlier ones,
- * then a line for each run and system, the newest last. Reports oldest first; `notes` are files that could not be read.
+ * Formats `drill --history`: how the latest run compares with earlier ones, then one row per run and system.
+ * `reports` must be sorted oldest first; `notes` describe files that could not be read.
  */
 export function historyText(
   drill: string,

@@ -20,13 +20,13 @@ import { bandLegend, bandLines, momentLegend } from './drill-band.ts';
 const colours: Readonly<Record<DrillVerdict, Colour>> = {
   ...{ passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' },
 };
-/** Lost ids shown; all of the first hundred are in the JSON and on the page. */
+/** How many lost write ids to print; the JSON and HTML reports contain the first hundred. */
 const mostLost = 5;
 
 /**
- * The report of a drill as `paws-top drill` prints it: the verdict and why, what was done to whom, then for each system the
- * writes as a band, the times beside the prediction, the writes by class, and what is missing; at the end what happened.
- * Lines are no wider than `width` (40 at least) and end without blanks, the last without a line end.
+ * Formats a drill report: the verdict and its reason, the fault and its target, then per system the write timeline,
+ * measured and predicted times, write counts and data loss, and finally the events. Lines fit `width` (at least 40) and
+ * have no trailing spaces. There is no trailing newline.
  */
 export function drillText(report: DrillReport, options: TextOptions): string {
   const opts = { ...options, width: Math.max(40, options.width) };
@@ -46,7 +46,7 @@ export function verdictLine(verdict: DrillVerdict, facts: readonly string[], { c
   return `${paint(word, colours[verdict], color)}  ${format.clip(facts.join(' · '), width - word.length - 2)}`;
 }
 
-/** A name in its column, and beside it a text of as many lines as it takes. */
+/** Formats a label in a fixed-width column, with wrapped text next to it. */
 export const named = (name: string, text: string, { width }: TextOptions): string[] =>
   hung(`  ${name.padEnd(12)}`, text, width);
 
@@ -70,7 +70,7 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
   ];
 }
 
-/** The applications, beside the databases that follow. */
+/** Formats the table of application health checks. */
 function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): string[] {
   const titles = [
     'APPLICATION',
@@ -179,7 +179,7 @@ function lostLines({ writes, lostWrites }: SystemResult, opts: TextOptions): str
   ];
 }
 
-/** Seconds from the injection, with their sign. */
+/** Formats the signed offset from fault injection, in seconds. */
 const at = (ms: number): string => `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(3)}`;
 
 function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {

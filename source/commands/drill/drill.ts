@@ -21,9 +21,9 @@ import type { Outcome } from './drill-results.ts';
 export type DrillOptions = {
   readonly flags: Flags;
   readonly words: readonly string[];
-  /** `--file`, already read and checked. */
+  /** The contents of `--file`, already parsed and validated. */
   readonly file?: DrillFile | undefined;
-  /** The applications that the project's configuration names. */
+  /** Returns the applications listed in the project's configuration. */
   readonly projectApps?: () => Promise<readonly App[]>;
   readonly drilling: Drilling;
   readonly watch: Watch;
@@ -33,11 +33,11 @@ export type DrillOptions = {
   readonly signal: AbortSignal;
 };
 
-/** How long a stack that is not ready yet is waited for: at the start, and between two drills. */
+/** How long to wait for the stack to become ready: before the first drill, and between drills. */
 const readyMs = 15_000;
 const againReadyMs = 120_000;
 
-/** `drill --list`: what there is, without looking at any stack. */
+/** `drill --list`: formats the drill catalogue without querying any stack. */
 export function drillList(json: boolean): string {
   if (json) return `${JSON.stringify(catalogue, null, 2)}\n`;
   const width = Math.max(...catalogue.map(({ id }) => id.length));
@@ -45,7 +45,7 @@ export function drillList(json: boolean): string {
   return `${rows.join('')}${'random'.padEnd(width)}  Draws --steps drills by --seed from those within the tolerance.\n`;
 }
 
-/** Runs what the words and flags say, one drill after the other. @throws StackError `usage` where they say nothing */
+/** Runs the drills selected by the arguments and flags, one by one. @throws StackError `usage` if none is selected */
 export async function runDrills(options: DrillOptions): Promise<Outcome> {
   const { flags, drilling, watch, stdout, stderr, signal } = options;
   const seen = await firstSight(watch, signal);
@@ -71,7 +71,7 @@ export async function runDrills(options: DrillOptions): Promise<Outcome> {
     const patienceMs: number = runs.length > 0 ? againReadyMs : runnable ? readyMs : 0;
     const plan: DrillPlan | null = await ready(options, step, patienceMs).catch((error: unknown) => {
       if (runs.length === 0) throw error;
-      if (!signal.aborted) broken.push(toProblem(error).message); // what was measured before is told all the same
+      if (!signal.aborted) broken.push(toProblem(error).message); // still report the earlier results
       return null;
     });
     if (plan === null) break;
@@ -86,10 +86,10 @@ export async function runDrills(options: DrillOptions): Promise<Outcome> {
     stderr.write(planText(plan));
     const report = await drilling.run(plan, { apps, perSecond: flags.rate, signal, onProgress: drillNews(stderr) });
     runs.push(report);
-    // What is not whole again is not broken further.
+    // Never inject another fault into a stack that has not healed.
     if (!report.healed || (untilFailed && (report.verdict !== 'passed' || broken.length > 0))) break;
   }
-  // A drill that was stopped says so in its own report.
+  // A drill that was interrupted records that in its own report.
   const isComplete =
     steps.at(-1)?.kind === 'drill' && runs.length === steps.filter(({ kind }) => kind === 'drill').length;
   return { name, runs, broken, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
@@ -114,9 +114,9 @@ function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[]
 type Program = {
   readonly name: string;
   readonly steps: readonly ChainStep[];
-  /** In a chain each step counts on the one before. */
+  /** Stop at the first failure, because each step of a chain depends on the previous one. */
   readonly untilFailed: boolean;
-  /** Left out: as the flags say. */
+  /** Applications from the drill file; if absent, only those from the flags are checked. */
   readonly apps?: readonly App[];
 };
 
@@ -157,7 +157,7 @@ async function firstSight(watch: Watch, signal: AbortSignal): Promise<Seen> {
   return seen;
 }
 
-/** The drill's plan as soon as nothing stands in its way, else as it is when patience ends. */
+/** Returns the drill's plan as soon as it has no blockers, or with its blockers when the timeout expires. */
 async function ready(
   { drilling, watch, stderr, signal }: DrillOptions,
   { drill, limits }: Extract<ChainStep, { kind: 'drill' }>,
@@ -175,7 +175,7 @@ async function ready(
       .then(() => true)
       .catch((error: unknown) => {
         if (performance.now() >= deadline || signal.aborted) throw error;
-        return false; // a busy engine misses a deadline, and answers the next time
+        return false; // a busy engine may time out once and respond the next time
       });
     const left = deadline - performance.now();
     const waitMs = Math.max(0, Math.min(left, lookAgainMs));
@@ -183,7 +183,7 @@ async function ready(
     if (fit !== null || left <= 0 || signal.aborted) return drilling.plan(wanted, fit ?? watch.latest() ?? seen);
   }
 }
-/** The journal, and who else drills, is not told by the watch. */
+/** Poll interval for the journal and for other processes' drills, which the monitor does not report. */
 const lookAgainMs = 1_000;
 
 type Until = Extract<ChainStep, { kind: 'until' }>;

@@ -10,26 +10,26 @@ import type { Seen, Watch } from '../../systems/kit/drills/types.ts';
 import { waysOf } from '../ways-of.ts';
 
 export type GroundOptions = {
-  /** `--host`; null: the usual search. */
+  /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
-  /** `--cluster`; null: the stack has one of each. */
+  /** The value of `--cluster`; null if the stack has one cluster per system. */
   readonly cluster: string | null;
-  /** What is seen of it. */
+  /** Returns the stack's current state. */
   readonly seen: () => Seen | null;
-  /** Asks faster than the screen's own. */
+  /** Opens a monitor that polls faster than the UI's. */
   readonly openWatch: () => Promise<Watch>;
-  /** This program, as it is started. */
+  /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
 };
 
-/** What drills stand on, connected anew: the engine, and everything that can be done on it. */
+/** Opens a new engine connection and returns the context that drills run in. */
 export async function openGround(options: GroundOptions): Promise<{
   readonly drilling: Drilling;
-  /** Applications that the project names, else those that are found. */
+  /** Returns the applications in the project's configuration, or else the auto-discovered ones. */
   readonly apps: () => Promise<readonly App[]>;
-  /** Only those that the project names. */
+  /** Returns only the applications in the project's configuration. */
   readonly namedApps: () => Promise<readonly App[]>;
   readonly close: () => void;
 }> {
@@ -66,7 +66,7 @@ export async function openGround(options: GroundOptions): Promise<{
   };
 }
 
-/** A monitor as drills see the stack: started at once, stopped with the drill. */
+/** Starts the monitor and wraps it in the `Watch` interface that drills use. */
 export function watchOf(monitor: Monitor): Watch {
   const { store } = monitor;
   monitor.start();

@@ -5,8 +5,8 @@ import type { Monitor } from '../../monitor/types.ts';
 import { systemOf } from '../../systems/by-system.ts';
 
 /**
- * Puts drills and changes on the timeline of a monitor, whichever process runs them. Returns who has done what, as the fault
- * journal has it. Goes on until the process ends.
+ * Adds the drills and actions of any process to a monitor's timeline, until this process exits. Returns a lookup that
+ * uses the fault journal to find the drill or action that caused a change.
  */
 export function hearDrills({
   env,
@@ -15,7 +15,7 @@ export function hearDrills({
 }: {
   readonly env: NodeJS.ProcessEnv;
   readonly monitor: Monitor;
-  /** `--project`; null: the stack that is watched. */
+  /** The value of `--project`; null for the monitored stack. */
   readonly project: string | null;
 }): ReturnType<typeof createWhoDid> {
   const seen = () => monitor.store.get()?.snapshot ?? null;

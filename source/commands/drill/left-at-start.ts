@@ -3,10 +3,7 @@ import type { Flags } from '../flags.ts';
 import { healAtStart } from '../stack/heal.ts';
 import { healingMeans } from '../stack/healing.ts';
 
-/**
- * Faults that an earlier run left behind: undone before anything else is done, unless there is a screen to offer that on.
- * Resolves with those that are left.
- */
+/** Undoes faults left over from an earlier run at startup, unless the UI will offer to do so. Returns those remaining. */
 export async function leftAtStart(
   flags: Flags,
   env: NodeJS.ProcessEnv,

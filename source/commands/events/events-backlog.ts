@@ -7,18 +7,18 @@ import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { memories } from './events-memory.ts';
 
 export type Backlog = {
-  /** In the order of time. */
+  /** The past events, sorted by time. */
   readonly told: readonly Told[];
-  /** Of the drills that ended in that time. */
+  /** Reports of the drills that ended in the time range. */
   readonly reports: readonly DrillReport[];
 };
 
-/** How far back is asked where nobody says. */
+/** How far back to load events by default. */
 export const usualMs = 3_600_000;
 
 /**
- * What engine, Patroni and our own drills still remember of the stack, between two moments in epoch ms. @throws StackError
- * where the engine does not answer
+ * Loads past events in a range (epoch ms) from the engine, Patroni's history and saved drill reports.
+ * @throws StackError if the engine does not respond
  */
 export async function readBacklog(
   { engine, env, snapshot }: { readonly engine: Engine; readonly env: NodeJS.ProcessEnv; readonly snapshot: Snapshot },
@@ -29,7 +29,7 @@ export async function readBacklog(
   const ids = snapshot.containers.map(({ id }) => id).filter((id) => id !== '');
   const [happened, boxes, reports, faults] = await Promise.all([
     engine.happened(range.since + aheadMs, range.until + aheadMs),
-    Promise.all(ids.map((id) => engine.inspect(id).catch(() => null))), // one that hangs hides no others
+    Promise.all(ids.map((id) => engine.inspect(id).catch(() => null))), // one hung container must not hide the others
     readReportsSince(env, snapshot.stack, range.since),
     openJournal({ env, project: snapshot.stack })
       .list()

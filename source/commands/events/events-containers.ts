@@ -7,7 +7,7 @@ import { containerMoment, ended } from '../../stack/container-differences.ts';
 import { labelOf } from '../../stack/container-rules.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
-/** Of an inspected container, when it ran. */
+/** The fields of an inspected container that show when it last started and exited. */
 export type Boxed = Pick<ContainerDetails, 'container' | 'endedBefore'>;
 
 type Memory = {
@@ -15,23 +15,23 @@ type Memory = {
   readonly engine: readonly EngineEvent[];
   readonly boxes: readonly Boxed[];
 };
-/** Whose doing it was, and what: `kill`. */
+/** The drill that caused an event, and its fault kind, such as `kill`. */
 type Doer = { readonly by: string; readonly fault: string };
 type Words = readonly [Told['level'], string];
 
-/** What a fault has done to its target, where there is a word for it. */
+/** The past participle for each fault kind that has one. */
 export const faultWords: Readonly<Record<string, string | undefined>> = {
   kill: 'killed',
   stop: 'stopped',
   pause: 'paused',
 };
 
-/** A container is stamped a moment before the engine tells of it. */
+/** Timestamps this close mean the same event: a container's own timestamp slightly precedes the engine's event. */
 const sameMs = 1_000;
 
 /**
- * What befell the stack's containers: as the engine's events tell, in the words of the live timeline; and where those do not
- * reach back, as the containers themselves know of their last end and start. `who`: whose doing it was. Pure.
+ * Reconstructs past container events, worded as in the live timeline. Uses the engine's event log, and each container's
+ * last exit and start time where the log does not reach back. `who` finds the responsible drill. Pure.
  */
 export function containerMemories(
   { snapshot, engine, boxes }: Memory,
@@ -42,7 +42,7 @@ export function containerMemories(
     const container = known ?? removedContainer(event, snapshot.stack);
     return container === null ? [] : [{ event, container, known }];
   });
-  // A replica that was scaled away is known only from its events. Existing containers keep the names that they have now.
+  // A replica that was scaled away is known only from its events. Existing containers keep their current names.
   const replicaOf = replicaNamer([...snapshot.containers, ...ofStack.map(({ container }) => container)]);
   const own = ofStack.map(({ event, container, known }) => ({
     event,
@@ -50,13 +50,13 @@ export function containerMemories(
     label: labelOf(known ?? { ...container, ...replicaOf(container) }),
   }));
   const moved = own.filter(({ event: { action } }) => /^(create|start|kill|stop|die|destroy)$/.test(action));
-  /** A container that starts or ends joins and leaves its networks by that, however long a busy engine takes for it. */
+  /** Whether a network event is only a side effect of the container starting or exiting, however delayed it is. */
   const byItself = (event: EngineEvent): boolean => {
     const turns = moved.filter((other) => other.event.containerId === event.containerId);
     const last = turns.findLast((other) => other.event.at <= event.at)?.event.action;
     return last === 'create' || last === 'die' || turns.some((other) => near(other.event.at, event.at));
   };
-  /** Docker tells twice of a network that one was forced off. */
+  /** Docker reports a forced network disconnect twice. */
   const isEcho = (event: EngineEvent, index: number): boolean =>
     own.slice(0, index).some(({ event: other }) => {
       const same = other.action === event.action && other.containerId === event.containerId;
@@ -95,7 +95,7 @@ type Known = Snapshot['containers'][number] | undefined;
 const knownAs = ({ containerId, name }: EngineEvent, { containers }: Snapshot): Known =>
   containers.find((one) => one.id === containerId) ?? containers.find((one) => one.name === name);
 
-/** The container of an event that is gone by now; null: none of this stack's. */
+/** Identifies the since removed container of an event; null if it did not belong to this stack. */
 function removedContainer(
   { containerId, name, project, attributes }: EngineEvent,
   stack: Snapshot['stack'],
@@ -111,7 +111,7 @@ function removedContainer(
   };
 }
 
-/** As it is told when it happens, to a container that ran; that one is removed the engine tells only here. */
+/** Returns the level and text of the live event for a running container, and also handles `destroy` events. */
 function wordsOf(event: EngineEvent, label: string, known: Known): Words | null {
   if (event.action === 'destroy') return ['info', 'removed'];
   const { project = null, network } = known ?? {};
@@ -130,7 +130,7 @@ const ran = {
 
 const endWords = (exitCode: number | null): Words => [exitCode === 0 ? 'info' : 'bad', ended(exitCode)];
 
-/** Its last end and its last start. What it ended with is forgotten once it has been started again. */
+/** Returns the container's last exit and last start. The exit code is lost once the container has restarted. */
 function turnsOf({ startedAt, finishedAt = null, exitCode }: Boxed['container'], endedBefore: number | null) {
   const end = finishedAt ?? endedBefore;
   return [

@@ -5,8 +5,8 @@ import { inOrder } from './events-tell.ts';
 import type { EventFormat } from './events-text.ts';
 
 /**
- * What a recording tells of, as lines; `since`: as typed, a span counts from its end. `say`: takes sentences about what could
- * not be read. @throws StackError `usage`, `precondition` where nothing can be shown
+ * Formats a recording's events as lines. A relative `since` counts back from the recording's end. `say` receives
+ * warnings about unreadable parts. @throws StackError `usage`, or `precondition` if nothing can be shown
  */
 export function recordedLines(
   path: string,

@@ -4,12 +4,12 @@ import type { Incident } from '../../stack/incidents.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { brokenText } from './events-memory.ts';
 
-/** A drill's own word comes with the injection, and the engine's a moment before or after. */
+/** Matching tolerance: the engine's event comes slightly before or after the drill's recorded injection time. */
 const aboutMs = 1_000;
 
 /**
- * The incidents that drills brought about and measured, in the order in which they ended. `events`: of that time, to tell
- * which belong to them. A drill that never saw its system whole again, or healthy all the time, tells of none. Pure.
+ * Returns the incidents that drills caused and measured, sorted by end time, each linked to its `events`. A drill
+ * yields no incident if its system never regained redundancy or stayed healthy throughout. Pure.
  */
 export function drilledIncidents(reports: readonly DrillReport[], events: readonly StackEvent[]): readonly Incident[] {
   return reports

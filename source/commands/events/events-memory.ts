@@ -9,20 +9,20 @@ import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type Boxed, containerMemories, faultWords } from './events-containers.ts';
 
-/** What is remembered of a stack, each in the words of who remembers it. */
+/** The raw sources from which a stack's past events are reconstructed. */
 export type Memory = {
   readonly snapshot: Snapshot;
   readonly engine: readonly EngineEvent[];
-  /** The stack's containers as they stand now: they know their last end and their last start. */
+  /** The stack's existing containers, with their last exit and start times. */
   readonly boxes: readonly Boxed[];
   readonly reports: readonly DrillReport[];
-  /** Of drills that have not undone them yet. */
+  /** Journal entries of faults that have not been undone yet. */
   readonly faults: readonly JournalEntry[];
-  /** The engine's clock, which its containers have too, before ours, ms. */
+  /** How far the clock of the engine and its containers is ahead of the local clock, ms. */
   readonly aheadMs: number;
 };
 
-/** The same as events between two moments, epoch ms, in the order of time. Pure. */
+/** Converts the sources to events between `since` and `until` (epoch ms), sorted by time. Pure. */
 export function memories(memory: Memory, { since, until }: { readonly since: number; readonly until: number }): Told[] {
   const { snapshot, reports, aheadMs } = memory;
   const byOurs = (event: Told): Told => ({ ...event, at: event.at - aheadMs });
@@ -41,10 +41,10 @@ export function memories(memory: Memory, { since, until }: { readonly since: num
   return told.filter(({ at }) => at >= since && at <= until).sort((a, b) => a.at - b.at);
 }
 
-/** An engine tells of what a drill did a moment before or after it has noted when it did. */
+/** Matching tolerance: the engine reports a drill's fault slightly before or after the time the drill recorded. */
 const aboutMs = 1_000;
 
-/** The drill that had that container in its hands then. */
+/** Returns the report of the drill that was targeting this container at the given time, or null. */
 function whoBroke(reports: readonly DrillReport[], label: string, at: number): DrillReport | null {
   const found = reports.findLast(({ injectedAt, endedAt, target }) => {
     if (injectedAt === null || !target.split(', ').includes(label)) return false;
@@ -53,19 +53,19 @@ function whoBroke(reports: readonly DrillReport[], label: string, at: number): D
   return found ?? null;
 }
 
-/** `patroni1 killed`, `partition of redis2`. */
+/** Describes an injected fault: `patroni1 killed`, `partition of redis2`. */
 export const brokenText = ({ fault, target }: Pick<DrillReport, 'fault' | 'target'>): string =>
   plain(faultWords[fault] === undefined ? `${fault} of ${target}` : `${target} ${faultWords[fault]}`);
 
 const byDrill = (id: string): string => `drill ${plain(id)}`;
 
-/** What a drill broke, where nobody else remembers it, and what came of it. */
+/** Returns events for a drill's fault (unless a container event already covers it) and for its result. */
 function drillMemories(report: DrillReport, containers: readonly Told[]): Told[] {
   const { drill, target, fault, injectedAt, endedAt } = report;
   const by = byDrill(drill);
   const common = { source: 'paws-top', subject: plain(target) || null, by } as const;
   const brokenAt = injectedAt === null ? Number.NaN : Date.parse(injectedAt);
-  // What is stopped takes its time to end, and only then the engine tells.
+  // A stopped container takes time to exit, and the engine reports it only then.
   const toldBy = (engineTells.has(fault) ? Date.parse(endedAt) : brokenAt) + aboutMs;
   const seen = containers.some(
     ({ by: doer, level, at }) => doer === by && level !== 'good' && at >= brokenAt - aboutMs && at <= toldBy,
@@ -78,7 +78,7 @@ function drillMemories(report: DrillReport, containers: readonly Told[]): Told[]
   ];
 }
 
-/** What a ledger leaves behind breaks nothing. */
+/** An entry that only cleans up a ledger is not a fault. */
 const isFault = ({ undo }: JournalEntry): boolean => !undo.every(({ op }) => op === 'clean-ledger');
 
 const faultMemory = (entry: JournalEntry): Told => ({

@@ -3,7 +3,7 @@ import type { Monitor } from '../../monitor/types.ts';
 import { readBacklog, usualMs } from './events-backlog.ts';
 import { drilledIncidents } from './events-incidents.ts';
 
-/** Puts on a monitor's timeline what is remembered of the hour before it began to watch. @throws StackError where nobody can be asked */
+/** Adds the hour before monitoring began to a monitor's timeline. @throws StackError if the engine is unreachable */
 export async function recallHour(
   monitor: Monitor,
   { host, env }: { readonly host: string | null; readonly env: NodeJS.ProcessEnv },

@@ -11,9 +11,9 @@ import { drilledIncidents } from './events-incidents.ts';
 import type { EventFormat } from './events-text.ts';
 
 export type TellOptions = {
-  /** Not started yet. */
+  /** A monitor that has not been started yet. */
   readonly monitor: Monitor;
-  /** What is remembered until then, epoch ms. */
+  /** Loads the past events up to `until` (epoch ms). */
   readonly readBacklog: (snapshot: Snapshot, until: number) => Promise<Backlog>;
   readonly format: EventFormat;
   readonly output: Output;
@@ -21,8 +21,8 @@ export type TellOptions = {
 };
 
 /**
- * What is remembered, into the output. Resolves with how many lines that are, which need not be out by then: their reader may be
- * slow, or gone. @throws StackError where it cannot be asked for
+ * Prints the past events and resolves with the number of lines. It does not wait for them to be flushed, because the
+ * reader may be slow or gone. @throws StackError if the events cannot be loaded
  */
 export async function tellPast({ monitor, readBacklog, format, output }: Omit<TellOptions, 'ended'>): Promise<number> {
   await monitor.refresh();
@@ -35,7 +35,7 @@ export async function tellPast({ monitor, readBacklog, format, output }: Omit<Te
   return lines.length;
 }
 
-/** What is remembered, then what comes, until it is ended or nobody reads any more. `say`: takes why nothing is remembered. */
+/** Prints past and then live events until aborted or the output closes. `say` gets errors from loading past events. */
 export async function tellOn(options: TellOptions & { readonly say: (error: unknown) => void }): Promise<void> {
   const { monitor, readBacklog, format, output, ended, say } = options;
   const over = whenAborted(ended);
@@ -71,14 +71,14 @@ export async function tellOn(options: TellOptions & { readonly say: (error: unkn
   }
 }
 
-/** What was before it began to watch, as others remember it. */
+/** Formats the events and incidents from before monitoring began. */
 function pastLines(monitor: Monitor, format: EventFormat): string[] {
   const { events, incidents } = viewOf(monitor);
   const isPast = ({ id }: { readonly id: number }): boolean => id < 0;
   return inOrder(events.filter(isPast), incidents.filter(isPast), format);
 }
 
-/** That watching has begun: from then on a difference is an event. */
+/** Resolves with the event that marks the start of monitoring; every later change produces an event. */
 function firstEvent({ store }: Monitor): Promise<StackEvent> {
   return new Promise((resolve) => {
     const look = (): boolean => {
@@ -95,7 +95,7 @@ function firstEvent({ store }: Monitor): Promise<StackEvent> {
 
 type Seen = { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] };
 
-/** Each event once, and each incident when it is opened and when it is closed. */
+/** Returns a function that formats only what is new: each event once, each incident when it opens and closes. */
 function createNews(format: EventFormat): (view: Seen) => readonly string[] {
   let lastId = 0;
   let before: readonly Incident[] | null = null;
@@ -115,7 +115,7 @@ function createNews(format: EventFormat): (view: Seen) => readonly string[] {
   };
 }
 
-/** Events in their order, each incident behind what happened until its end. */
+/** Formats events by time, placing each incident after the events that happened up to its end. */
 export function inOrder(events: readonly StackEvent[], incidents: readonly Incident[], format: EventFormat): string[] {
   const closed = incidents.toSorted((a, b) => (a.to ?? Number.POSITIVE_INFINITY) - (b.to ?? Number.POSITIVE_INFINITY));
   const lines: string[] = [];

@@ -5,17 +5,17 @@ import { incidentText } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import { asciiOnly, type Colour, paint, type TextOptions } from '../../text/plain-table.ts';
 
-/** How what happened is written: each a line, or more, with its end. */
+/** An output format for events and incidents. Each method returns newline-terminated text. */
 export type EventFormat = {
   event(event: StackEvent): string;
-  /** Where it is opened, and where it is closed. */
+  /** Called when an incident opens and again when it closes. */
   incident(incident: Incident): string;
 };
 
-/** Ids below 0 are of what was there before. */
+/** Negative ids mark events from before monitoring began. */
 const pastOf = (id: number): { readonly past?: true } => (id < 0 ? { past: true } : {});
 
-/** One object a line. Times are ISO, spans in ms. */
+/** JSON Lines format. Timestamps are ISO 8601 and durations are in ms. */
 export const eventsJson: EventFormat = {
   event({ id, at, seenAt, source, by, subject, level, text, fact }) {
     const times = { at: iso(at), seenAt: iso(seenAt) };
@@ -50,8 +50,8 @@ const marks: Readonly<Record<StackEvent['level'], readonly [string, string, Colo
 };
 
 /**
- * `21:03:58.412 ✖ docker    patroni1 killed (exit 137) · drill patroni-leader-kill`; an incident once it is over. Where the
- * day is another than before, at first than today, its date stands on a line of its own. `now`: epoch ms.
+ * Text format: `21:03:58.412 ✖ docker patroni1 killed (exit 137) · drill patroni-leader-kill`. Incidents are printed
+ * once closed. A date line is printed whenever the day changes, starting from the day of `now` (epoch ms).
  */
 export function eventsText({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
   let day = dayOf(now);
@@ -83,7 +83,7 @@ export function eventsText({ color, ascii = false }: Omit<TextOptions, 'width'>,
 
 const two = (value: number): string => String(value).padStart(2, '0');
 
-/** Where this is: `2026-11-23`. */
+/** Formats the local date: `2026-11-23`. */
 function dayOf(at: number): string {
   const date = new Date(at);
   return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;

@@ -11,9 +11,8 @@ import { tellOn, tellPast } from './events-tell.ts';
 import { eventsJson, eventsText } from './events-text.ts';
 
 /**
- * `paws-top events`: what engine, Patroni and our own drills remember of the last hour, or since `--since`; with `--follow` then
- * what happens, as it happens. Exits 0, with `--follow` also when
- * it is interrupted, else then 130. @throws StackError `no-engine`
+ * `paws-top events`: prints events since `--since` (default one hour) from the engine, Patroni and drill reports, then
+ * live events with `--follow`. Exits 0, or 130 if interrupted without `--follow`. @throws StackError `no-engine`
  */
 export async function events(means: CommandMeans): Promise<number> {
   const { flags, env, stdout, stderr } = means;

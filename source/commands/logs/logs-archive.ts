@@ -12,12 +12,12 @@ import { createTrouble } from './logs-trouble.ts';
 import { parseSince } from './logs-words.ts';
 
 const flushMs = 1_000;
-/** Lines of stdout and stderr are stamped before they are put in a row: so much of the end of an archive is compared. */
+/** Overlap at the archive's end that is checked for duplicates: stdout and stderr lines can arrive out of sequence. */
 const overlapMs = 1_000;
 
 /**
- * `paws-top logs --archive DIR`: keeps all lines of the services until interrupted, or with `--no-follow` all that there are.
- * What the archive has already is not written twice, and what came since it was left off is added.
+ * `paws-top logs --archive DIR`: archives the services' logs until interrupted, or only the existing lines with
+ * `--no-follow`. It resumes where the archive ends and writes no line twice.
  */
 export async function archiveLogs(options: LogsOptions): Promise<number> {
   const {
@@ -101,14 +101,14 @@ async function keep(options: LogsOptions, dir: string): Promise<number> {
 
 const everything: Moment = { ms: 0, ns: 0 };
 
-/** The end of what is archived of a container. */
+/** The end of a container's archived log. */
 type End = {
   readonly from: Moment;
-  /** Whether a line is archived already; asked once for each line, in their order. */
+  /** Whether a line is already archived. Must be called once per line, in log order. */
   has(line: Line): boolean;
 };
 
-/** By container. */
+/** Reads the end of each container's archived log, keyed by container. */
 async function endsOf(archive: Archive, signal: AbortSignal): Promise<ReadonlyMap<string, End>> {
   const ends = new Map<string, End>();
   for (const { container, files } of archive.sources) {
@@ -117,7 +117,7 @@ async function endsOf(archive: Archive, signal: AbortSignal): Promise<ReadonlyMa
     const newest = (at: Moment, kind: Line['kind']): void => {
       if (kind !== 'note' && (last === null || compare(last, at) < 0)) last = at;
     };
-    // The newest file may hold nothing but what no longer came to an end.
+    // The newest file may contain nothing but an incomplete write, so fall back to older files.
     for (let index = files.length - 1; index >= 0 && last === null; index--) {
       await readArchived({ ...range, files: files.slice(index, index + 1), since: null, line: newest });
     }
@@ -135,7 +135,7 @@ async function endsOf(archive: Archive, signal: AbortSignal): Promise<ReadonlyMa
   return ends;
 }
 
-/** A number, since hundreds of thousands of lines may be of one second. */
+/** A numeric key, which is cheaper than a string: one second may contain hundreds of thousands of lines. */
 const keyOf = ({ ms, ns }: Moment, kind: Line['kind'], from: Moment): number =>
   2 * ((ms - from.ms) * 1e6 + ns) + (kind === 'err' ? 1 : 0);
 
@@ -155,7 +155,7 @@ function endOf(from: Moment, counts: Map<number, number>): End {
   };
 }
 
-/** From where the engine is asked: what is archived already need not come again. */
+/** Returns the time from which to request logs, so that archived lines are not fetched again. */
 function laterOf(end: Moment | undefined, asked: Moment): Moment {
   return end === undefined || compare(end, asked) < 0 ? asked : end;
 }

@@ -6,7 +6,7 @@ import type { Printer } from './logs-printer.ts';
 
 export type ArchivedOptions = {
   readonly archive: Archive;
-  /** null: all. */
+  /** null selects all services. */
   readonly services: readonly string[] | null;
   readonly since: Moment | null;
   readonly tail: number | null;
@@ -16,7 +16,7 @@ export type ArchivedOptions = {
   readonly signal: AbortSignal;
 };
 
-/** Lines of an archive, as `readLive` has those of an engine. */
+/** Reads log lines from an archive; the counterpart of `readLive`, which reads from an engine. */
 export function readArchive(options: ArchivedOptions): {
   done: Promise<boolean>;
   hold(source: number, on: boolean): void;

@@ -8,7 +8,7 @@ import type { Flags } from '../flags.ts';
 
 export type LogsOptions = {
   readonly flags: Flags;
-  /** None: all. */
+  /** Empty selects all services. */
   readonly services: readonly string[];
   readonly connect: () => Promise<Engine>;
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
@@ -17,9 +17,7 @@ export type LogsOptions = {
   readonly interrupted: AbortSignal;
 };
 
-/**
- * The engine, and which services are meant. Throws StackError: `usage` where one is not there, `no-engine`.
- */
+/** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
 export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'flags' | 'services' | 'connect'>) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
@@ -37,7 +35,7 @@ export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'fl
   const wanted = checked(services, there);
   return {
     services: wanted,
-    /** Of those that are meant, by name. */
+    /** Container names of the selected services. */
     containers: there.filter((origin) => isSelected(origin, wanted)).map(({ container }) => container),
     project: name,
     async connect() {
@@ -50,16 +48,16 @@ export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'fl
 
 export function checked(wanted: readonly string[], there: readonly Origin[]): readonly string[] | null {
   const names = [...new Set(there.flatMap((origin) => [origin.service, sourceName(origin)]))].sort();
-  // Without a host it is that service on each of them.
+  // A name without `@host` selects that service on every host.
   const meant = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
   const unknown = wanted.find((service) => meant(service).length === 0);
   if (unknown !== undefined) throw new StackError('usage', `no service "${unknown}"; there are ${names.join(', ')}`);
   return wanted.length === 0 ? null : wanted.flatMap(meant);
 }
 
-/** Sources by number, given in the order in which they are first seen. */
+/** A registry of log sources, numbered by first appearance. */
 export type Sources = {
-  /** Another array after every change. */
+  /** Replaced by a new array on every change. */
   readonly all: readonly Source[];
   get(index: number): Source | null;
   numberOf(origin: Origin): number;

@@ -9,39 +9,39 @@ import { createTrouble, type Trouble } from './logs-trouble.ts';
 export type LiveOptions = {
   readonly connect: () => Promise<Engine>;
   readonly project: string | null;
-  /** null: all. */
+  /** null selects all services. */
   readonly services: readonly string[] | null;
   readonly since: Moment | null;
-  /** Lines of each source; null: all. */
+  /** The number of past lines per source; null for all. */
   readonly tail: number | null;
   readonly follow: boolean;
   readonly printer: Printer;
-  /** By container: who a source is, the same one for as long as this runs. */
+  /** Returns a container's source number, which is stable for the whole run. */
   readonly sourceOf: (origin: Origin) => number;
-  /** One line about the engine. */
+  /** Prints a one-line message about the engine. */
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 };
 
 export type Live = {
-  /** Resolves when there is nothing more to come, with whether all could be read; never while it follows. */
+  /** Resolves at the end of the logs, with whether all of them could be read. Never resolves while following. */
   readonly done: Promise<boolean>;
   hold(source: number, on: boolean): void;
 };
 
-/** Lines are in their files so long after they were stamped. */
+/** Time after its timestamp by which a line is certain to be in the engine's log file. */
 const settledMs = 2_000;
 /**
- * A source that is followed has told of the past once nobody has for so long: an engine that is busy with others brings nothing
- * of it either, least of all the first line. Who can't be followed is waited for no longer than that.
+ * A followed source counts as caught up once no source has sent a past line for this long, since a busy engine delays
+ * all sources, especially their first line. `mostly` is the limit for a source that cannot be followed.
  */
 const quietMs = { before: 250, atFirst: 500, mostly: 3_000 } as const;
 const lookMs = 50;
 const everything: Moment = { ms: 0, ns: 0 };
 
 /**
- * Reads the past up to a moment, all of it and in exact order, then follows from that moment on: no line belongs to both. With
- * `tail` it follows at once, since only the engine can tell which lines are the last.
+ * Reads all past lines up to a boundary in exact order, then follows from that boundary, so no line is read twice. With
+ * `tail` it follows immediately, since only the engine knows which lines are the last.
  */
 export async function readLive(options: LiveOptions): Promise<Live> {
   const { services, since, tail, follow, say, signal, connect } = options;
@@ -88,26 +88,26 @@ type Range = {
   readonly until?: Moment;
   readonly tail?: number;
   readonly follow: boolean;
-  /** By the engine's clock, epoch ms: what is newer is no past to catch up with. */
+  /** Start of this pass by the engine's clock, epoch ms. Newer lines are live, not backlog. */
   readonly began: number;
-  /** How long all before took to be read: an engine that is asked for what is newer goes through it once more, in silence. */
+  /** How long the earlier lines took to read. The engine scans them again, without output, before sending newer lines. */
   readonly skippedMs: number;
 };
 
 type Pass = Live & { readonly reading: Reading };
 
-/** One pass, with the states of its sources handed on to the printer. */
+/** Runs one read pass and forwards the states of its sources to the printer. */
 function pass(
   { project, services, printer, sourceOf, signal }: LiveOptions,
   connect: () => Promise<Engine>,
   range: Range,
   trouble: Trouble,
 ): Pass {
-  /** Sources as this pass counts them, and as all of it does. */
+  /** Maps this pass's source indexes to the run-wide source numbers. */
   const numbers: number[] = [];
   const over = Promise.withResolvers<boolean>();
   const states = new Map<number, 'read' | 'through'>();
-  /** Numbers of those that wait for what comes, that have brought something, that are held. */
+  /** Source numbers that are being followed, that have sent a line, and that are paused by backpressure. */
   const [followed, heard, held] = [new Set<number>(), new Set<number>(), new Set<number>()];
   let pastAt = performance.now();
   let catchingUp: NodeJS.Timeout | undefined;
@@ -161,7 +161,7 @@ function pass(
     clearInterval(catchingUp);
     catchingUp = undefined;
   };
-  // After what has come meanwhile, so that a busy process takes nobody for silent.
+  // Use setImmediate to handle pending input first, so that a busy process does not mistake a source for silent.
   if (range.follow) catchingUp = setInterval(() => setImmediate(catchUp), lookMs);
   signal.addEventListener('abort', () => over.resolve(false), { once: true });
   void reading.done.then(() => {

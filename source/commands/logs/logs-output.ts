@@ -1,21 +1,21 @@
 import { StackError } from '../../base/errors.ts';
 
 export type Output = {
-  /** Resolves when more may be written, at once where the reader keeps up; never, once nobody reads any more. */
+  /** Resolves when more may be written (immediately without backpressure). Never resolves after the reader has closed. */
   write(bytes: Uint8Array): Promise<void>;
-  /** Resolves when everything is out. */
+  /** Resolves when all output has been flushed. */
   flushed(): Promise<void>;
-  /** Aborts when it is seen that nobody reads any more: with the first line that nobody wants. */
+  /** Aborts when the reader has closed the stream, which is detected on the first write after that. */
   readonly closed: AbortSignal;
-  /** Rejects with a StackError when what was written is lost: a disk that is full. */
+  /** Rejects with a StackError if output is lost, for example because the disk is full. */
   readonly failed: Promise<never>;
 };
 
-/** Standard output as a pipe may be: slow, or closed by its reader, which is no error. */
+/** Wraps stdout to handle a pipe that is slow or closed by its reader; a closed pipe is not an error. */
 export function openOutput(stream: NodeJS.WritableStream): Output {
   const ended = new AbortController();
   const failure = Promise.withResolvers<never>();
-  failure.promise.catch(() => {}); // nobody may wait for it any more
+  failure.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it
   const end = (): void => ended.abort();
   stream.on('error', (cause: NodeJS.ErrnoException) => {
     if (cause.code !== 'EPIPE')
@@ -32,7 +32,7 @@ export function openOutput(stream: NodeJS.WritableStream): Output {
     flushed: () =>
       new Promise((resolve) => {
         stream.write('', (error) => {
-          if (!error) resolve(); // else `failed` or `closed` tells
+          if (!error) resolve(); // errors surface through `failed` or `closed`
         });
       }),
     closed: ended.signal,

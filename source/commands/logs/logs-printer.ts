@@ -4,14 +4,14 @@ import type { Output } from './logs-output.ts';
 import type { Selection } from './logs-select.ts';
 import type { Format } from './logs-text.ts';
 
-/** Lines on their way from their sources to standard output. */
+/** The pipeline that carries log lines from their sources to stdout. */
 export type Printer = {
-  /** Where the lines of all sources go; one that was not opened is opened. */
+  /** Receives the lines of all sources, and opens a source on its first line if necessary. */
   readonly sink: Sink;
   open(source: number): void;
   caughtUp(source: number): void;
   end(source: number): void;
-  /** Resolves when all that came is printed: no source may be open but those that have caught up. */
+  /** Resolves when all received lines are printed. Every source must have ended or caught up. */
   finish(): Promise<void>;
   stop(): void;
 };
@@ -19,29 +19,29 @@ export type Printer = {
 export type PrinterOptions = {
   readonly selection: Selection;
   readonly format: Format;
-  /** Says the level of lines as they pass by in order; null where nobody wants to know. */
+  /** Returns the log level of each line, called in output order; null if levels are not needed. */
   readonly levelOf: ((line: Waiting) => Level | null) | null;
   readonly output: Output;
-  /** Asks a source to bring no more lines, or to go on. */
+  /** Pauses or resumes a source (backpressure). */
   readonly hold: (source: number, on: boolean) => void;
-  /** Something went wrong on the way: nothing is printed any more. */
+  /** Called on an error in the pipeline; nothing more is printed after that. */
   readonly failed: (error: unknown) => void;
 };
 
-/** How long a new line waits for earlier ones of other sources. */
+/** Reordering window: how long a line waits for earlier lines from other sources. */
 const windowMs = 250;
 const lookMs = 50;
-/** Bytes of lines that are searched and printed at once, and that wait for that, before sources are held. */
+/** The size of a batch that is filtered and printed together, and the backlog at which sources are paused. */
 const batchBytes = 256 * 1024;
 const mostBytes = 2 * 2 ** 20;
 
-/** Merges lines, selects and prints them; who brings them is held while the output does not keep up. */
+/** Merges, filters and prints log lines, and pauses the sources while the output cannot keep up. */
 export function createPrinter({ selection, format, levelOf, output, hold, failed }: PrinterOptions): Printer {
   const inlets = new Map<number, Inlet>();
   const merge: Merge = createMerge({ out, windowMs, clock: () => performance.now() });
   let batch: Waiting[] = [];
   let size = 0;
-  /** Bytes handed on and not printed yet. */
+  /** Bytes that have been batched but not printed yet. */
   let behind = 0;
   let printed: Promise<void> = Promise.resolve();
   let scheduled = false;
@@ -73,7 +73,7 @@ export function createPrinter({ selection, format, levelOf, output, hold, failed
     printed.catch(failed);
   }
 
-  /** After what came at once, not for each line. */
+  /** Schedules one flush for a whole burst of lines instead of one per line. */
   function schedule(): void {
     if (scheduled) return;
     scheduled = true;
@@ -129,5 +129,5 @@ export function createPrinter({ selection, format, levelOf, output, hold, failed
   };
 }
 
-/** What a line takes beside its text. */
+/** Estimated memory overhead per line, in addition to its text. */
 const lineBytes = 100;

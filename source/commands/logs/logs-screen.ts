@@ -3,7 +3,7 @@ import type { Logs } from '../../logs/types.ts';
 import { after } from '../after.ts';
 import type { Flags } from '../flags.ts';
 
-/** Logs of the stack that the screen shows; nothing is connected before they are first looked at. */
+/** Creates the log store for the terminal UI. It connects only when the logs are first viewed. */
 export function screenLogs(
   { host, logLines, logBytes }: Flags,
   env: NodeJS.ProcessEnv,

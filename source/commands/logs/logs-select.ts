@@ -3,22 +3,22 @@ import type { Waiting } from '../../logs/merge.ts';
 import { type Level, type LineKind, levels } from '../../logs/types.ts';
 
 export type Selection = {
-  /** Of lines in order those that are wanted; asked again while it works, it answers in turn. */
+  /** Filters a batch of ordered lines. Concurrent calls resolve in call order. */
   select(lines: readonly Waiting[]): Promise<readonly Waiting[]>;
 };
 
 export type SelectOptions = {
-  /** This one and worse; null: all. */
+  /** The minimum log level; null for all. */
   readonly level: Level | null;
-  /** Which of these texts match; null: all. */
+  /** Returns for each text whether it matches; null matches everything. */
   readonly test: ((texts: readonly string[]) => Promise<readonly boolean[]>) | null;
-  /** Lines of the same source before and after each match. */
+  /** The number of lines from the same source to include before and after each match. */
   readonly context: number;
 };
 
 /**
- * What `--level`, `--grep` and `--context` leave over. The lines before a match come out just before it, wherever lines of
- * others stand in between: waiting for what may match would hold up all services for one.
+ * Filters lines by `--level`, `--grep` and `--context`. Leading context is printed right before its match, even if that
+ * breaks time order across sources: waiting for a possible match would delay every service.
  */
 export function createSelection({ level, test, context }: SelectOptions): Selection {
   const least = level === null ? 0 : levels.indexOf(level);
@@ -42,7 +42,7 @@ export function createSelection({ level, test, context }: SelectOptions): Select
   };
 }
 
-/** The text of a line as UTF-8. */
+/** Decodes a line's text as UTF-8. */
 export const textOf = ({ chunk, start, end }: Waiting): string => chunk.toString('utf8', start, end);
 
 function contextOf(context: number): (lines: readonly Waiting[], matched: readonly boolean[]) => readonly Waiting[] {
@@ -69,7 +69,7 @@ function contextOf(context: number): (lines: readonly Waiting[], matched: readon
   };
 }
 
-/** Levels as lines pass by in order: one that continues an entry has that of its first line. */
+/** Returns a stateful level detector for ordered lines. A continuation line inherits its entry's level. */
 export function levelsInPassing(): (line: Waiting) => Level | null {
   const heads = new Map<string, Level | null>();
   return (line) => {
@@ -83,5 +83,5 @@ export function levelsInPassing(): (line: Waiting) => Level | null {
     return level;
   };
 }
-/** No level stands further into a line (see levels.ts). */
+/** How far into a line a level can appear (see levels.ts). */
 const looked = 4_096;

@@ -11,21 +11,21 @@ import { hueOf, serviceHues } from '../../text/service-hues.ts';
 import type { Sources } from './logs-choice.ts';
 import { textOf } from './logs-select.ts';
 
-/** Turns lines into what is printed; the result is the caller's. */
+/** Formats lines for output. The caller owns the returned buffer. */
 export type Format = (lines: readonly Waiting[]) => Buffer;
 
 export type TextFormatOptions = {
   readonly sources: Sources;
-  /** Colours of our own; and those of the lines are kept where a person looks. */
+  /** Whether to add colours; on a terminal, the lines' own colours are also kept. */
   readonly color: boolean;
-  /** A person looks: what would do something to the terminal is made harmless. Else bytes stay as they were. */
+  /** Whether output goes to a terminal. If so, control sequences are neutralised; otherwise bytes pass unchanged. */
   readonly terminal: boolean;
-  /** Escape sequences are taken out, wherever it goes. */
+  /** Whether to strip escape sequences, regardless of the destination. */
   readonly strip: boolean;
   readonly timestamps: boolean;
 };
 
-/** `service | text`, names padded to the longest. */
+/** Formats lines as `service | text`, with names padded to the longest one. */
 export function textFormat(options: TextFormatOptions): Format {
   const { sources, color, terminal, strip, timestamps } = options;
   const names = namesOf(sources, color);
@@ -48,7 +48,7 @@ export function textFormat(options: TextFormatOptions): Format {
 
   if (!asBytes) return (lines) => Buffer.from(lines.map(painted).join(''));
   return (lines) => {
-    // Names may hold more bytes than letters.
+    // Allow 3 bytes per character of a name, for UTF-8.
     let length = 0;
     for (const { source, start, end } of lines) length += end - start + 3 * names(source).length + fixedBytes;
     const bytes = Buffer.allocUnsafe(length);
@@ -70,12 +70,12 @@ export function textFormat(options: TextFormatOptions): Format {
   };
 }
 
-/** Stamp, marks, what is said of a line that was cut. */
+/** Space reserved per line for the timestamp, separators and truncation note. */
 const fixedBytes = 100;
 
 const cutNote = (cut: number): string => (cut === 0 ? '' : ` … ${cut} bytes left out`);
 
-/** One object a line, as in a file that the screen saves; with what was understood of it. */
+/** JSON Lines format, as in files saved from the UI, plus each line's parsed message and fields. */
 export function jsonFormat(sources: Sources): Format {
   return (lines) =>
     Buffer.from(
@@ -117,7 +117,7 @@ function markOf(level: Level | null): string {
   return level === 'warning' ? '1;33' : '2';
 }
 
-/** Yellow can't be read on white: a warning's words are bold. */
+/** Returns the SGR code for a line's text. Warnings are bold, because yellow is unreadable on white. */
 function wordsOf(level: Level | null): string {
   if (level === 'error' || level === 'fatal') return '31';
   if (level === 'warning') return '1';

@@ -2,25 +2,25 @@ import { StackError } from '../../base/errors.ts';
 import type { Reading } from '../../logs/follow/following.ts';
 import { isSelected } from '../../logs/source-names.ts';
 
-/** What is wrong with the engine or a log, told once, however often it is read anew. */
+/** Reports each engine or log error once, however often reading is retried. */
 export type Trouble = {
-  /** Tells of a reading, now and whenever something changes about it; only what becomes of these services counts. */
+  /** Reports a reader's errors whenever its state changes. Only these services count for the timeout. */
   watch(reading: Reading, services: readonly string[] | null): void;
-  /** Rejects with StackError `no-engine` when reading once has not got on for long; never while it follows. */
+  /** Rejects with StackError `no-engine` if a one-off read makes no progress for too long. Never rejects when following. */
   readonly givenUp: Promise<never>;
   stop(): void;
 };
 
-/** How long an engine may be away before reading once is given up. */
+/** How long the engine may be unreachable before a one-off read gives up. */
 const mostAwayMs = 10_000;
 
 export function createTrouble(say: (line: string) => void, follow: boolean): Trouble {
   const over = Promise.withResolvers<never>();
-  over.promise.catch(() => {}); // nobody may wait for it any more
+  over.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it
   let told: string | null = null;
   let giveUp: NodeJS.Timeout | null = null;
 
-  /** Something may come yet that does not; what is refused never will. */
+  /** Whether a lost source could still deliver lines. Sources that the engine refuses never will, so they do not count. */
   function isStuck({ sources, refuses, trouble }: Reading, services: readonly string[] | null): boolean {
     const wanted = sources.filter(({ source }) => isSelected(source, services));
     if (wanted.length === 0) return trouble !== null;

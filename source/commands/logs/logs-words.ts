@@ -7,7 +7,7 @@ type Typed = Readonly<Partial<Record<'since' | 'tail' | 'level' | 'archive' | 'f
   Readonly<Record<'archiveSize' | 'logBytes', string>> &
   Pick<Flags, 'context' | 'json' | 'timestamps'>;
 
-/** What the flags of logs say, and those that others share with it. Throws StackError `usage`, one line that says what is allowed. */
+/** Validates and parses the log flags, some of which other commands share. @throws StackError `usage` */
 export function checkLogFlags(
   command: string | null,
   typed: Typed,
@@ -33,7 +33,7 @@ export function checkLogFlags(
   };
 }
 
-/** The moment that `--since` means; of what grammar it is says `parseMoment`. */
+/** Parses the value of `--since`; see `parseMoment` for the syntax. */
 export function parseSince(text: string, now: number): Moment {
   const moment = parseMoment(text, now);
   if (moment !== null) return moment;
@@ -42,7 +42,7 @@ export function parseSince(text: string, now: number): Moment {
 
 const factors: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 };
 
-/** `64M`: in bytes; a kilobyte has 1024. */
+/** Parses a size such as `64M` into bytes, using powers of 1024. */
 function parseSize(flag: string, text: string, least: number): number {
   const [, digits = '', unit = ''] = /^(\d+)([kmg]?)i?b?$/i.exec(text) ?? [];
   const bytes = Number(digits) * (factors[unit.toLowerCase()] ?? 1);

@@ -12,8 +12,8 @@ import { jsonFormat, textFormat } from './logs-text.ts';
 import { parseSince } from './logs-words.ts';
 
 /**
- * `paws-top logs`: lines of services in the order of time, of the engine or of an archive. Exits 0 when there is nothing more,
- * or nobody reads any more, 130 when interrupted, 1 when a log could not be read or `--grep` takes too long on a line.
+ * `paws-top logs`: prints service logs from the engine or an archive, sorted by time. Exits 0 at the end or when the
+ * reader closes the pipe, 130 when interrupted, and 1 if a log could not be read or `--grep` takes too long on a line.
  */
 export async function logs(options: LogsOptions): Promise<number> {
   const { flags, stdout, color, say, interrupted } = options;

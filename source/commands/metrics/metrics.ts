@@ -14,8 +14,8 @@ import { notifyAll, receiversOf } from './notifying.ts';
 import { asWatcher } from './watcher.ts';
 
 /**
- * `paws-top metrics`: watches without a screen until it is interrupted, serves what it sees, and notifies. An engine that can't be
- * had is seen too. Exits 0. @throws StackError `usage`, `precondition`
+ * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An
+ * unreachable engine is reported like any other problem. Exits 0. @throws StackError `usage`, `precondition`
  */
 export async function metrics({ flags, env, stderr, ended }: CommandMeans): Promise<number> {
   const receivers = await receiversOf({ flags, env });
@@ -42,12 +42,13 @@ export async function metrics({ flags, env, stderr, ended }: CommandMeans): Prom
     if (verdict.level !== level) say([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
     const isFirst = level === null;
     level = verdict.level;
-    // Bad news quickens the polls, so that the end of what began before the start is timed well, too.
+    // A `bad` event speeds up polling, so that the end of an incident that began before startup is also timed
+    // precisely.
     if (isFirst && level !== 'ok')
       monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', text: `found ${level}` });
   });
   const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.drilled);
-  holdYoungGeneration(); // as for the screen: it runs all day
+  holdYoungGeneration(); // as in the UI: this process runs for days
   monitor.sampleOnly(new Set());
   monitor.start();
   try {

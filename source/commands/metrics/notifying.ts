@@ -9,7 +9,7 @@ import type { Flags } from '../flags.ts';
 
 type Given = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
 
-/** Those that `--notify` names. @throws StackError `usage` */
+/** Loads the receivers selected with `--notify`. @throws StackError `usage` */
 export function receiversOf(given: Given): Promise<readonly Receiver[]> {
   let file: Promise<ProjectFile | null> | undefined;
   const fromFile = async (kind: string): Promise<unknown> => {
@@ -40,7 +40,7 @@ async function projectFile({ flags, env }: Given): Promise<ProjectFile | null> {
   }
 }
 
-/** Until it is aborted; none waits for another. */
+/** Runs a notifier for each receiver, concurrently, until aborted. */
 export async function notifyAll(
   receivers: readonly Receiver[],
   { flags, say, ...rest }: Given & Pick<OutboxOptions, 'say'> & { readonly store: Store; readonly signal: AbortSignal },
@@ -52,7 +52,7 @@ export async function notifyAll(
   await Promise.all(each);
 }
 
-/** Beside the screen, whose timeline has what becomes of the messages. Resolves with what ends it. */
+/** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops it. */
 export async function notifyBeside(monitor: Monitor, given: Given): Promise<() => Promise<void>> {
   const receivers = await receiversOf(given);
   const closing = new AbortController();

@@ -1,4 +1,4 @@
-/** The `paws-top metrics` that observe scrapes. It runs on this machine: in a container it would need the engine's socket. */
+/** Manages the `paws-top metrics` process that Prometheus scrapes. It runs on the host, which has the engine socket. */
 import { spawn } from 'node:child_process';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,16 +9,16 @@ import { isAlive } from '../../drills/journal/owner.ts';
 import { keepingIn, stackDir, stateDir } from '../../engine/state-dir.ts';
 import type { Store } from '../../monitor/types.ts';
 
-/** As compose/observe/prometheus.yml has it. */
+/** Must match compose/observe/prometheus.yml. */
 const port = 9465;
-/** Prometheus may be made anew meanwhile. */
+/** How long Prometheus may be absent before the watcher exits; long enough for it to be recreated. */
 const orphanedMs = 60_000;
 const deadlineMs = { start: 30_000, stop: 5_000 };
 const lookMs = 50;
 
 const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackDir(env, project), 'watcher');
 
-/** Makes this process the one. Aborts when observe has gone without a word. @throws StackError */
+/** Takes the watcher lock. The returned signal aborts if the observe containers disappear. @throws StackError */
 export async function asWatcher(
   store: Store,
   env: NodeJS.ProcessEnv,
@@ -35,7 +35,7 @@ export async function asWatcher(
   return orphaned.signal;
 }
 
-/** Starts it in place of one that runs, which may be of an older paws-top. Its pid. @throws StackError `rejected` */
+/** Starts the watcher, replacing a running (possibly older) one, and returns its pid. @throws StackError `rejected` */
 export async function startWatcher(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;

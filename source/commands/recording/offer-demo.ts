@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises';
 
-/** Asks on this terminal whether to show the recording that ships with us. Enter means yes; Ctrl+C and Ctrl+D mean no. */
+/** Prompts whether to show the bundled demo recording. Enter means yes; Ctrl+C and Ctrl+D mean no. */
 export async function wantsDemo(input: NodeJS.ReadableStream, output: NodeJS.WritableStream): Promise<boolean> {
   const lines = createInterface({ input, output });
   const closed = new AbortController();

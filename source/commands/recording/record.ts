@@ -10,8 +10,8 @@ import { watchDrillReports } from './recording-drills.ts';
 const tellEveryMs = 1_000;
 
 /**
- * `paws-top record FILE`: writes what is seen into a new file until it is interrupted; an engine that can't be had is seen
- * too. Exits 0. @throws StackError `usage` where the file is there already, `precondition` where the disk takes no more
+ * `paws-top record FILE`: records the stack's state to a new file until interrupted, even while the engine is
+ * unreachable. Exits 0. @throws StackError `usage` if the file exists, `precondition` if writing to the disk fails
  */
 export async function record({
   flags,
@@ -44,7 +44,7 @@ export async function record({
   });
   interrupted.addEventListener('abort', () => over.resolve(), { once: true });
   if (interrupted.aborted) over.resolve();
-  holdYoungGeneration(); // as for the screen: it runs all day
+  holdYoungGeneration(); // long-running process, like the TUI
   monitor.start();
 
   const place = stderr.isTTY === true && env.TERM !== 'dumb';
@@ -63,7 +63,7 @@ export async function record({
   clearInterval(timer);
   await Promise.all([recorder.stop(), monitor.stop()]);
   if (place) stderr.write('\r\x1b[K');
-  // What was still to be written may not have been.
+  // The final flush may have failed too.
   const [failure] = failures;
   if (failure !== undefined) throw failure;
   stderr.write(`recorded ${seconds(Date.now() - recorder.since)} into ${path}: ${bytes(recorder.bytes)}\n`);

@@ -1,12 +1,12 @@
 import { StackError } from '../../base/errors.ts';
 import { parseMoment } from '../../logs/time-words.ts';
 
-/** So much before the first snapshot is still its moment: a time of day is typed without milliseconds. */
+/** A time up to this long before the first snapshot still selects it, because typed times have no milliseconds. */
 const roundedMs = 1_000;
 
 /**
- * The moment of a recording, epoch ms, that `--at` means: `+90s` after its beginning, `21:04:11` or an ISO time, `5m` before
- * its end. @throws StackError `usage` where it is none of these, or the recording does not show it
+ * Parses `--at` into epoch ms: `+90s` (after the recording's start), `21:04:11`, an ISO time, or `5m` (before its end).
+ * @throws StackError `usage` if the format is invalid or the time is outside the recording
  */
 export function parseAt(typed: string, range: { readonly from: number; readonly to: number }): number {
   const ahead = /^\+((?:\d+[dhms])+)$/.exec(typed.trim())?.[1];

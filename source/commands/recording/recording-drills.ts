@@ -4,8 +4,8 @@ import type { DrillReport } from '../../systems/kit/drills/types.ts';
 const lookEveryMs = 5_000;
 
 /**
- * Tells a recorder the report of every drill of the project that ends from now on, whoever runs it: they are kept as files,
- * which are looked at now and then, and once more in the end. `project`: empty while none is known.
+ * Passes a recorder the report of each drill of the project that ends from now on, in any process. Polls the saved
+ * report files, and once more on close. `project` returns '' while the project is unknown.
  */
 export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string) {
   return (tell: (report: DrillReport) => void): { close(): Promise<void> } => {
@@ -16,7 +16,7 @@ export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string)
     async function look(): Promise<void> {
       const name = project();
       if (name === '') return;
-      // Where nothing can be read there are none to tell.
+      // Treat a read error as no reports.
       for (const report of await readReportsSince(env, name, since).catch(() => [])) {
         const key = `${report.drill} ${report.startedAt}`;
         if (!told.has(key)) tell(report);

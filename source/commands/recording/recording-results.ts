@@ -9,9 +9,9 @@ import { recordingPath } from '../recording-path.ts';
 const exit = { done: 0, notRun: 2 } as const;
 
 /**
- * `drill [ID] --from FILE`: the reports of the drills that ended while FILE was recorded, as they were printed then and
- * exited with; with `--history`, as `drill --history` prints them. Where there are none: exit 2, with `--history` 0.
- * @throws StackError `usage`, `precondition` where the file can't be read
+ * `drill [ID] --from FILE`: prints the reports of the drills that ended during the recording, with the original output
+ * and exit code. `--history` uses the `drill --history` format. With no reports, exits 2 (0 with `--history`).
+ * @throws StackError `usage`, or `precondition` if the file cannot be read
  */
 export async function drillsFrom(path: string, { flags, words, stdout, stderr }: CommandMeans): Promise<number> {
   const [drill] = words;

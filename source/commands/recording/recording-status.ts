@@ -8,8 +8,8 @@ import { printReport, type ReportOptions } from '../status/status.ts';
 import { parseAt } from './recording-at.ts';
 
 /**
- * `status --from FILE [--at T]`: the report that a recording shows at a moment, the last one where none is named; printed
- * and exited with as of a stack that is there. @throws StackError `usage`, `precondition` where nothing can be shown
+ * `status --from FILE [--at T]`: prints the recorded status at time T (default: the end), with the same output and exit
+ * code as for a live stack. @throws StackError `usage`, or `precondition` if the recording has nothing to show
  */
 export async function statusFrom(
   path: string,

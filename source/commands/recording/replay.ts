@@ -9,22 +9,22 @@ import { recordingPath } from '../recording-path.ts';
 import { parseAt } from './recording-at.ts';
 
 export type Replay = {
-  /** The recording in the place of a stack: there is nobody to ask. */
+  /** A stand-in monitor that serves the recording and polls nothing. */
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly travel: Travel;
-  /** Why nothing can be changed. */
+  /** The message that explains why changes are disabled. */
   readonly frozen: string;
-  /** What the drill had measured that had ended last by that moment, else the first one; null where none was recorded. */
+  /** Returns the report of the last drill that had ended by `at`, else the first report. Null if none was recorded. */
   readonly reportAt: ((at: number) => DrillReport | null) | null;
-  /** Sentences about what could not be read. */
+  /** Warnings about parts of the recording that could not be read. */
   readonly notes: readonly string[];
   close(): void;
 };
 
 /**
- * What the screen of `paws-top replay NAME` stands on, its first frame there already. Plays from `--at`, else from where the
- * recorder had asked everybody once, which is told as its first event.
- * @throws StackError `usage`, `precondition` where nothing can be shown
+ * Opens the data source for `paws-top replay NAME`, with its first frame loaded. Playback starts at `--at`, or else at
+ * the first recorded event, which marks the end of the recorder's first poll of all members.
+ * @throws StackError `usage`, or `precondition` if the recording has nothing to show
  */
 export function openReplay(
   name: string,

@@ -8,19 +8,19 @@ import type { Recording, Store } from '../../monitor/types.ts';
 
 export type ScreenRecordingOptions = {
   readonly env: NodeJS.ProcessEnv;
-  /** What is recorded. */
+  /** The store to record. */
   readonly store: Store;
-  /** Of the stack; empty: none is seen yet. */
+  /** Returns the stack's project name, or '' if no stack has been found yet. */
   readonly project: () => string;
-  /** Of this program. */
+  /** The paws-top version. */
   readonly version: string;
   /** Epoch ms. */
   readonly now: () => number;
 };
 
 /**
- * What the screen's key begins and ends: one recording at a time, into a file of its own among the things that are kept of
- * the project. What writes it is loaded when it is first asked for.
+ * Creates the recording control that the TUI starts and stops by key. Runs one recording at a time, each in a new file
+ * in the project's state directory. The recorder module is loaded on first use.
  */
 export function screenRecording({ env, store, project, version, now }: ScreenRecordingOptions): Recording {
   const listeners = new Set<(trouble: string | null) => void>();
@@ -74,7 +74,7 @@ export function screenRecording({ env, store, project, version, now }: ScreenRec
       if (ending === null) return;
       tell(null);
       await ending.recorder.stop();
-      // What was still to be written may not have been.
+      // The final flush may have failed.
       const failure = ending.failed();
       if (failure !== null) throw failure;
     },
@@ -87,7 +87,7 @@ export function screenRecording({ env, store, project, version, now }: ScreenRec
   };
 }
 
-/** Ends what still records when the screen is left, and says in the shell what came of it. */
+/** Stops any active recording when the TUI exits, and prints the file path or the error. */
 export async function endRecording(recording: Recording, say: (line: string) => void): Promise<void> {
   const now = recording.state();
   if (now === null) return;
@@ -99,14 +99,14 @@ export async function endRecording(recording: Recording, say: (line: string) => 
   }
 }
 
-/** Several may begin within a second. */
+/** Adds a numeric suffix if the file exists, since several recordings can start within one second. */
 function newPath(folder: string, name: string): string {
   let path = join(folder, `${name}.paws`);
   for (let nth = 2; existsSync(path); nth += 1) path = join(folder, `${name}-${nth}.paws`);
   return path;
 }
 
-/** `2026-11-24T21-03-58`: local time, without colons, which other file systems don't take. */
+/** Formats local time as `2026-11-24T21-03-58`, without colons because some file systems reject them. */
 function nameOf(at: number): string {
   const local = new Date(at - new Date(at).getTimezoneOffset() * 60_000);
   return local.toISOString().slice(0, 19).replaceAll(':', '-');

@@ -9,8 +9,8 @@ import { createProgress } from './progress.ts';
 import { withProject } from './with-project.ts';
 
 /**
- * `paws-top backup FILE`: everything that the leader of Patroni has, into a file that is whole or not there. Exits 0 done,
- * 1 failed, 130 interrupted. @throws StackError `usage`, `no-engine`
+ * `paws-top backup FILE`: dumps all data of the Patroni leader to FILE, which is written atomically. Exits 0 on
+ * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
 export async function backup(given: CommandMeans): Promise<number> {
   const { flags, words, stdout, stderr, env, color } = given;

@@ -9,8 +9,8 @@ import type { Progress } from './progress.ts';
 import type { Mover } from './up-move.ts';
 
 /**
- * Before everything stops, leadership goes to the members that every profile has, and the others stop: so that any profile
- * can be started from the data. Where that can't be, it is said, and whoever is needed is started by `up`.
+ * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any
+ * profile can start from the data. If the move fails, prints a note; `up` then starts the extra members it needs.
  */
 export async function homeFirst({
   project,

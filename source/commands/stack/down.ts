@@ -32,17 +32,17 @@ export type DownOptions = {
   readonly stderr: Output;
   readonly color: boolean;
   readonly signal?: AbortSignal | undefined;
-  /** How leaders are moved to those that every profile has. */
+  /** Opens the dependencies needed to move leadership to the members that are in every profile. */
   readonly openMeans: OpenMeans;
-  /** The outside world, for tests. */
+  /** Overrides for tests. */
   readonly connect?: typeof connectEngine;
   readonly run?: Run;
 };
 
 /**
- * Stops and removes a project's containers and network, with `volumes` also its data and secrets. By Compose with the file
- * that the containers name; where that is gone, by their labels. Nothing there is fine too. Returns 0 done, 1 failed, 130
- * interrupted; throws StackError `usage` (64), `no-engine` or `not-permitted` (69).
+ * Removes a project's containers and network; with `volumes`, also its data and secrets. Uses Compose, or removes by
+ * label if the containers' Compose file is gone. Returns 0 on success or if nothing exists, 1 on failure, 130 if
+ * interrupted. @throws StackError `usage` (64), `no-engine` or `not-permitted` (69)
  */
 export async function down(options: DownOptions): Promise<number> {
   const { env, stderr, signal } = options;
@@ -85,9 +85,9 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
     return 0;
   }
   const containers = (await engine.list()).filter(({ container }) => container.project === own.name);
-  // null: the files that the containers were made from can't be read any more.
+  // Null if the Compose files that created the containers can no longer be read.
   const project = await composeProject({ ...options, project: own.name }, containers).catch(() => null);
-  // Data that goes needs nobody to lead it.
+  // Leadership does not matter if the data is being deleted.
   if (project !== null && !options.volumes) {
     await keepSecrets({ env, engine }, project, containers, before.volumes);
     await homeFirst({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
@@ -100,7 +100,7 @@ async function takeDown(options: DownOptions, engine: Engine, mover: Mover, prog
   return 0;
 }
 
-/** First, since it holds the stack's network. */
+/** Removes the observability containers. This must run first, because they are attached to the stack's network. */
 async function endObserving(options: DownOptions, stack: string, cli: Run, progress: Progress): Promise<void> {
   await stopWatcher(options.env, stack);
   const found = await resources(cli, observerOf(stack), `label=${observerLabel}`);
@@ -110,7 +110,7 @@ async function endObserving(options: DownOptions, stack: string, cli: Run, progr
   progress.done(summary(found, options.volumes));
 }
 
-/** The data stays, and with the containers goes what may be the last copy of its passwords: another user may have made them. */
+/** Saves the passwords for the volumes that stay. If another user created the containers, they may hold the only copy. */
 async function keepSecrets(
   { env, engine }: { readonly env: NodeJS.ProcessEnv; readonly engine: Engine },
   project: ComposeProject,
@@ -127,7 +127,7 @@ async function keepSecrets(
     containers,
     volumes: async () => volumes,
   }).catch((error: unknown) => {
-    if (!(error instanceof StackError)) throw error; // else they are lost already, which `up` says
+    if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
   });
 }
 
@@ -143,7 +143,7 @@ async function resources(cli: Run, project: string, ...more: readonly string[]):
   const filter = [`label=com.docker.compose.project=${project}`, ...more].flatMap((one) => ['--filter', one]);
   const ids = async (argv: readonly string[]) => {
     const result = await cli([...argv, ...filter], { timeoutMs: listDeadlineMs });
-    // Taken for "nothing is there", it would cost the secrets of data that stays.
+    // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.
     return requireSuccess(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
   };
   const [containers, networks, volumes] = await Promise.all([

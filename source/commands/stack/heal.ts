@@ -5,13 +5,13 @@ import { type Journal, listAllJournals } from '../../drills/journal/journal.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 export type Healing = Pick<HealOptions, 'env' | 'connect' | 'mend'> & {
-  /** null: every project that has a journal. */
+  /** Null selects every project that has a journal. */
   readonly project: string | null;
 };
 
 /**
- * `paws-top heal`: undoes every fault that is still in the journal, a running drill's too, and prints what it did. Exits 0
- * done, 1 something could not be undone, 69 no engine.
+ * `paws-top heal`: undoes every fault still in the journal, including those of a running drill, and prints what it did.
+ * Exits 0 on success, 1 if a fault could not be undone, 69 if there is no engine.
  */
 export async function heal(
   options: Healing & {
@@ -43,9 +43,9 @@ export async function heal(
 }
 
 /**
- * The look at the start of every other command, once `anythingLeft` has said that there is something: tells what a dead-man
- * has undone and, unless `heal` is off, undoes what others have left behind. One line each through `say`; never throws.
- * Resolves with the entries that are left behind still.
+ * The startup check of every other command, run when `anythingLeft` finds something. Reports what a watchdog has undone
+ * and, if `heal` is set, undoes faults that other processes left behind. Prints each through `say`; never throws.
+ * Resolves with the entries that are still left behind.
  */
 export async function healAtStart(
   options: Healing & { readonly heal: boolean; readonly say: (line: string) => void },
@@ -73,7 +73,7 @@ export async function healAtStart(
 async function leftBehind(journals: readonly Journal[]): Promise<readonly JournalEntry[]> {
   const left: JournalEntry[] = [];
   for (const journal of journals) {
-    const { entries } = await journal.list().catch(() => ({ entries: [] })); // said already
+    const { entries } = await journal.list().catch(() => ({ entries: [] })); // the error was already reported
     for (const entry of entries) if (await isLeftBehind(entry, Date.now())) left.push(entry);
   }
   return left;
@@ -90,7 +90,7 @@ async function healedMeanwhile({ env }: Healing, journals: readonly Journal[]): 
     .map(({ at, project, text }) => `healed in "${project}" at ${clock(at)} by the dead-man: ${text}`);
 }
 
-/** Local time; with the day where it is not today. */
+/** Formats local time, with the date if it is not today. */
 function clock(at: number): string {
   const time = new Date(at);
   const today = time.toDateString() === new Date().toDateString();

@@ -10,7 +10,7 @@ import type { Access, Engine } from '../../engine/types.ts';
 import { survey } from '../../systems/find/survey.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
-/** What undoing takes, connected when it is needed. */
+/** Returns the dependencies for undoing faults. They connect only when used. */
 export function healingMeans(env: NodeJS.ProcessEnv): {
   readonly connect: (host: string | null) => Promise<Engine>;
   readonly mend: Mend;
@@ -28,7 +28,7 @@ async function membersFor({ project, folder }: JournalEntry, engine: Engine): Pr
   try {
     return (await survey(engine, all, { project, folder: folder ?? null })).access;
   } catch (error) {
-    // The shipped stack is found without a file. Elsewhere, a member that only the file names would seem to be gone.
+    // The shipped stack needs no project file. Elsewhere, a member listed only in the file would seem to be gone.
     const needsNoFile = all.some(({ container, labels }) => container.project === project && isShipped(labels));
     if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
     const { access } = await survey(engine, all, { project, folder: null });

@@ -9,7 +9,7 @@ import { folderOf, projectFileIn, projectFileName, usesCurrentFolder } from '../
 import { survey } from '../../systems/find/survey.ts';
 import type { CommandMeans } from '../command-means.ts';
 
-/** `paws-top init`: writes what was found into a project file, for the user to correct. */
+/** `paws-top init`: writes the discovered services to a project file for the user to correct. */
 export async function init({ flags, env, stdout }: CommandMeans): Promise<number> {
   const engine = await connectEngine({ host: flags.host ?? null, env });
   try {
@@ -30,7 +30,7 @@ export async function init({ flags, env, stdout }: CommandMeans): Promise<number
   }
 }
 
-/** The file's text, and its path: beside the compose file, or in the current directory. @throws StackError `precondition` */
+/** Returns the file's text and path (beside the Compose file, or in the current directory). @throws StackError `precondition` */
 export function fileFor({ containers }: Topology, all: readonly ContainerDetails[]): { path: string; text: string } {
   const own = new Set(containers.map(({ id }) => id));
   const details = all.filter(({ container }) => own.has(container.id));
@@ -40,7 +40,7 @@ export function fileFor({ containers }: Topology, all: readonly ContainerDetails
     throw new StackError('precondition', `cannot write to ${folder}: ${reason}; run init in a directory of your own`);
   }
   const services = new Map(containers.map(({ service, name, role }) => [service ?? name, role]));
-  // What nothing is known of may show later what it is.
+  // Comment out unrecognized services, so that discovery can still identify them later.
   const lines = [...services].map(
     ([name, role]) => `  ${role === null ? '# ' : ''}${JSON.stringify(name)}: ${role ?? 'none'}\n`,
   );

@@ -3,7 +3,7 @@ import { planProfile } from '../../actions/profile/plan.ts';
 import type { ProfilePlan } from '../../actions/profile/types.ts';
 import type { ActionMeans } from '../../systems/kit/types.ts';
 
-/** The plan, as soon as nothing stands in its way; else as it is when patience ends. */
+/** Returns the profile plan as soon as nothing blocks it, or the latest plan once `patienceMs` has elapsed. */
 export async function readyPlan(
   means: ActionMeans,
   wanted: string,
@@ -14,7 +14,7 @@ export async function readyPlan(
   }: {
     readonly patienceMs: number;
     readonly signal: AbortSignal;
-    /** Why it waits, once. */
+    /** Called at most once, with the reason for waiting. */
     readonly say: (text: string) => void;
   },
 ): Promise<ProfilePlan> {

@@ -3,15 +3,15 @@ import { bytes } from '../../base/format.ts';
 import { finish, hung, type TextOptions } from '../../text/plain-table.ts';
 
 /**
- * A plan as `paws-top profile` prints it: where from and to, what comes of it, then each step with its request or command
- * as it is sent. The last line has an end.
+ * Formats a plan for `paws-top profile`: the current and target profiles, the effects, then each step with its exact
+ * request or command. The text ends with a newline.
  */
 export function profileText(plan: ProfilePlan, options: TextOptions): string {
   const width = Math.max(40, options.width);
   const from = plan.from === null ? '' : `${plan.from} → `;
   const steps = plan.steps.flatMap(({ text, literal }, index) => [
     ...hung(`${`${index + 1}.`.padStart(4)} `, text, width),
-    // In one piece, so that it can be copied.
+    // Not wrapped, so that it can be copied.
     ...(literal === '' ? [] : [`       ${literal}`]),
   ]);
   const lines = [

@@ -14,16 +14,16 @@ import { profileText } from './profile-text.ts';
 import { createProgress } from './progress.ts';
 import { openMeans, projectOf } from './with-project.ts';
 
-/** How long what stands in the way may take to pass by itself: members that answer a moment later. */
+/** How long to wait for temporary blockers to clear, such as members that respond a little late. */
 const readyMs = 10_000;
 
 /**
- * `paws-top profile NAME`: prints the plan, asks, and changes the profile with live progress on stderr. Exits 0 done, 1
- * failed, 130 interrupted. @throws StackError `usage`, `no-engine`
+ * `paws-top profile NAME`: prints the plan, asks for confirmation, and switches profile with live progress on stderr.
+ * Exits 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
 export async function profile(given: CommandMeans): Promise<number> {
   const { flags, words, stdout } = given;
-  // A plan changes nothing, so it may be looked at with --read-only.
+  // A dry run changes nothing, so --read-only allows it.
   const signal = flags.dryRun ? new AbortController().signal : given.interrupted();
   let close: () => unknown = () => {};
   try {
@@ -37,7 +37,7 @@ export async function profile(given: CommandMeans): Promise<number> {
     const say = (text: string) => void given.stderr.write(`${text}\n`);
     const look = () => untilAborted(signal, () => readyPlan(means, wanted, { patienceMs: readyMs, signal, say }));
     const plan = await look();
-    // What stands in the way is an error then, and told as one.
+    // Outside a dry run, blockers are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(profileText(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
     if (flags.dryRun) {
       if (flags.json) await stdout.write(`${JSON.stringify({ schema: 1, plan }, null, 2)}\n`);
@@ -55,7 +55,7 @@ export async function profile(given: CommandMeans): Promise<number> {
 type Change = CommandMeans & {
   readonly means: ActionMeans;
   readonly plan: ProfilePlan;
-  /** The plan as it would be now. */
+  /** Recomputes the plan from the current state. */
   readonly look: () => Promise<ProfilePlan>;
   readonly confirm: Confirm;
   readonly signal: AbortSignal;
@@ -116,7 +116,7 @@ async function change(given: Change): Promise<number> {
   }
 }
 
-/** @throws StackError `usage` where nobody can be asked */
+/** Asks the user to confirm, unless --yes is set. @throws StackError `usage` if there is no terminal to prompt on */
 async function agreed({ flags, plan, confirm }: Change): Promise<boolean> {
   if (flags.yes) return true;
   if (confirm === null) throw new StackError('usage', 'without a terminal to ask, a change of profile needs --yes');

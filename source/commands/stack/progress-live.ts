@@ -3,7 +3,7 @@ import { type Progress, type ProgressOptions, type Row, seconds, type Tone } fro
 
 const nameWidth = 8;
 
-/** Ended steps stay as lines; the running one, and what it waits for, is drawn over and over below them. */
+/** Terminal progress: finished steps stay as lines; the current step and what it waits for are redrawn below them. */
 export function liveProgress({ output, env, color, now = () => performance.now() }: ProgressOptions): Progress {
   const glyphs = isUtf8(env, process.platform) ? unicode : ascii;
   const paint = (tone: Tone | 'dim', text: string) =>
@@ -23,7 +23,7 @@ export function liveProgress({ output, env, color, now = () => performance.now()
   };
   const grid = (rows: readonly Row[]) => {
     const longest = Math.max(...rows.map(({ name }) => name.length));
-    // As wide as "unhealthy" at least, so that columns do not jump when a state changes.
+    // At least as wide as "unhealthy", so that columns do not shift when a state changes.
     const cell = longest + Math.max(9, ...rows.map(({ state }) => state.length)) + 6;
     const columns = Math.max(1, Math.floor((width() - 2) / cell));
     const cells = rows.map(({ name, state, tone }) => {
@@ -35,7 +35,7 @@ export function liveProgress({ output, env, color, now = () => performance.now()
       `  ${cells.filter((_cell, index) => index % lines === row).join('')}`.trimEnd(),
     );
   };
-  /** One write per frame: back over what is drawn, what is to stay, then what moves. */
+  /** Draws a frame in one write: erases the previous live lines, prints the permanent lines, then the new live lines. */
   const draw = (staying: readonly string[]) => {
     ticks += 1;
     const frame = glyphs.spinner[ticks % glyphs.spinner.length] ?? '';
@@ -95,7 +95,7 @@ const codes = { good: '32', busy: '33', bad: '31', dim: '2' } as const;
 const unicode = { good: '✓', busy: '·', bad: '✗', spinner: [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'] };
 const ascii = { good: '+', busy: '.', bad: 'x', spinner: [...'|/-\\'] };
 
-/** Cut to a number of characters; what is shown here is one column a character. */
+/** Truncates to `room` characters. Assumes that each character is one column wide. */
 function truncate(text: string, room: number): string {
   const line = text.replaceAll(/\s+/g, ' ');
   return line.length <= room ? line : line.slice(0, Math.max(0, room));

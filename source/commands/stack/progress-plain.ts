@@ -1,4 +1,4 @@
-/** Where progress goes: a terminal, a file, a test. */
+/** The stream that progress is written to: a terminal, a file or a test double. */
 export type Output = {
   write(text: string): unknown;
   readonly isTTY?: boolean | undefined;
@@ -6,28 +6,28 @@ export type Output = {
 };
 
 export type Tone = 'good' | 'busy' | 'bad';
-/** One of many things that are awaited together. */
+/** The status of one of several items that a step waits for. */
 export type Row = { readonly name: string; readonly state: string; readonly tone: Tone };
 
-/** Tells a person how far a long command is. Each step ends when the next one begins. */
+/** Shows the progress of a long-running command. Each step ends when the next one begins. */
 export type Progress = {
   step(name: string): void;
-  /** What the step is at; replaces what was said before and leaves no trace. */
+  /** Sets the step's transient status text, replacing the previous one. */
   detail(text: string): void;
-  /** Worth keeping: stays above the steps to come. */
+  /** Prints a permanent line above the following steps. */
   note(text: string): void;
-  /** What the step waits for; without a terminal, one line per change. */
+  /** Shows the items that the step waits for. Without a terminal, prints one line per change. */
   rows(rows: readonly Row[]): void;
-  /** Ends the step, with what came out of it. */
+  /** Ends the step and prints its result. */
   done(text: string): void;
-  /** Work that goes on beside the steps, with a line of its own until it is done. */
+  /** Starts a background task that runs alongside the steps and has its own line until it is done. */
   beside(name: string): Beside;
-  /** Ends the step that was left open as failed, and stops drawing. */
+  /** Ends any open step with the given outcome, and stops drawing. */
   close(outcome: 'done' | 'failed'): void;
 };
 
 export type Beside = Pick<Progress, 'detail' | 'note'> & {
-  /** Ends it; '': without a word. */
+  /** Ends the task. An empty string prints nothing. */
   done(text: string): void;
 };
 
@@ -38,10 +38,10 @@ export type ProgressOptions = {
   readonly now?: () => number;
 };
 
-/** Without a terminal nobody wants each detail, but one now and then, ms. */
+/** Without a terminal, a step prints at most one detail line per this many ms. */
 const detailEveryMs = 10_000;
 
-/** One line for whatever changes. */
+/** Progress for non-terminal output: prints one line per change. */
 export function plainProgress({ output, now = () => performance.now() }: ProgressOptions): Progress {
   let states = new Map<string, string>();
   const line = (text: string) => output.write(`${text}\n`);

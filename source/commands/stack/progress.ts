@@ -3,7 +3,7 @@ import { type Progress, type ProgressOptions, plainProgress } from './progress-p
 
 export { type Output, type Progress, type Row, seconds } from './progress-plain.ts';
 
-/** In place on a terminal; plain lines in CI, in a pipe and on terminals that cannot move the cursor. */
+/** Redraws in place on a terminal. Prints plain lines in CI, in a pipe, and on terminals that cannot move the cursor. */
 export function createProgress(options: ProgressOptions): Progress {
   const { output, env } = options;
   const inPlace = output.isTTY === true && !env.CI && env.TERM !== 'dumb';

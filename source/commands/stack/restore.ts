@@ -10,8 +10,8 @@ import { createProgress } from './progress.ts';
 import { withProject } from './with-project.ts';
 
 /**
- * `paws-top restore FILE`: says what is replaced, asks, and does it. Exits 0 done, 1 failed, 130 interrupted. @throws
- * StackError `usage`, `no-engine`
+ * `paws-top restore FILE`: prints what will be replaced, asks for confirmation, and restores the backup. Exits 0 on
+ * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
 export async function restore(given: CommandMeans): Promise<number> {
   const { flags, words, stdout, stderr, env, color } = given;

@@ -7,10 +7,10 @@ import { recognise } from '../../systems/find/recognise.ts';
 import type { Progress } from './progress.ts';
 import type { Mover } from './up-move.ts';
 
-/** A container that leaves, and whether it runs. */
+/** A container to be removed, and whether it is running. */
 export type LeavingContainer = Leaver & { readonly runs: boolean };
 
-/** Containers of services that the compose file has but the wanted profile has not, in the order in which they go. */
+/** Returns the containers of services that are in the Compose file but not in the target profile, in removal order. */
 export function leavingServices(
   project: Pick<ComposeProject, 'name' | 'file'>,
   staying: readonly ComposeService[],
@@ -30,8 +30,8 @@ export function leavingServices(
 }
 
 /**
- * Has those that stay take over, then stops and removes what leaves the profile, one after the other; volumes stay. Where
- * leadership can't move, everything stays as it is. @throws StackError
+ * Moves leadership to the remaining members, then stops and removes the containers outside the profile one by one,
+ * keeping their volumes. Changes nothing if leadership cannot be moved. @throws StackError
  */
 export async function leave(options: {
   readonly setup: Pick<EngineSetup, 'cli'>;

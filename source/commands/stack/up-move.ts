@@ -7,25 +7,25 @@ import type { ActionMeans } from '../../systems/kit/types.ts';
 import { readyPlan } from './profile-ready.ts';
 import type { Progress } from './progress.ts';
 
-/** Connects what changing a stack takes, for a project. */
+/** Opens the connections needed to change a project's stack. */
 export type OpenMeans = (project: string) => Promise<{ readonly means: ActionMeans; readonly close: () => unknown }>;
 
 export type Mover = {
-  /** Leadership goes to members of these services, if they can take over at once. How many moved. @throws StackError */
+  /** Moves leadership to the `staying` services if they can take over now. Returns the number of moves. @throws StackError */
   move(project: string, staying: ReadonlySet<string>): Promise<number>;
-  /** The change to this profile, as soon as those that stay can take over. @throws StackError: why it can't be */
+  /** Switches to the profile once the remaining members can take over. @throws StackError with the blocking reason */
   change(project: string, profile: string): Promise<void>;
-  /** Resolves when what was changed for a while is put back, also after the work was left behind; 15 s at most. */
+  /** Resolves once temporary changes are reverted, even if the caller abandoned the operation. Waits at most 15 s. */
   settled(): Promise<void>;
 };
 
-/** A healthy stack is known after two looks; a sick one keeps nobody from stopping it. */
+/** Two polls are enough for a healthy stack, and an unhealthy stack must not block shutdown. */
 const lookMs = 5_000;
-/** Two leases, and what the Sentinels wait for a master that has just been started. */
+/** Covers two leases plus the time that the Sentinels wait for a newly started master. */
 const patienceMs = 60_000;
 const settleMs = 15_000;
 
-/** Moves leaders for a command that may be interrupted at any time. */
+/** Creates the helper that moves leadership for a command that may be interrupted at any time. */
 export function createMover({
   openMeans,
   progress,
@@ -37,7 +37,7 @@ export function createMover({
 }): Mover {
   let under: Promise<unknown> = Promise.resolve();
 
-  /** What is begun here ends as it should, whoever still waits for it. */
+  /** Runs `use` to completion and closes its connections, even if the caller has stopped waiting. */
   function withMeans<T>(project: string, use: (means: ActionMeans) => Promise<T>): Promise<T> {
     const work = async () => {
       const { means, close } = await openMeans(project);
@@ -48,7 +48,7 @@ export function createMover({
       }
     };
     const working = work();
-    under = working.catch(() => {}); // told to who waits for it
+    under = working.catch(() => {}); // the caller receives the error through `working`
     return working;
   }
 

@@ -7,18 +7,18 @@ import type { Needed } from '../../systems/kit/actions/needed.ts';
 import { twice } from '../../systems/kit/until.ts';
 import type { Prepared } from './up-prepare.ts';
 
-/** How long a member that has just been started may take to answer. */
+/** How long a newly started member may take to respond. */
 const answerDeadlineMs = 20_000;
 
-/** Who is needed beside the profile, so that its own members may lead with the data that there is. */
+/** Finds the services outside the profile that must run so that the profile's members can lead with the existing data. */
 export type Beside = {
-  /** Before anything starts, as far as the data tells. */
+  /** Returns the services needed according to the stored data, before anything starts. */
   before(): Promise<readonly string[]>;
-  /** Once the profile's own members run, and can be asked. */
+  /** Returns the services needed according to the profile's own members, once these are running. */
   after(): Promise<readonly string[]>;
 };
 
-/** null: there is nobody beside the profile, or they have no data. Services that don't run yet; why is told. */
+/** Returns null if no service outside the profile has data. The finder lists only stopped services, and prints the reason. */
 export async function openNeeded(given: Prepared, services: readonly ComposeService[]): Promise<Beside | null> {
   const { project, progress, setup, signal } = given;
   const volumes = await volumesOf(setup.cli, project.name);

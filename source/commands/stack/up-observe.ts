@@ -18,7 +18,7 @@ import { awaitHealth } from './up-wait.ts';
 
 const pullDeadlineMs = 300_000;
 
-/** Starts compose/observe.yaml beside the stack, which runs. false: it did not get well; why is on stderr. @throws StackError */
+/** Starts compose/observe.yaml for a running stack. If it stays unhealthy, prints why and returns false. @throws StackError */
 export async function observe(given: Prepared): Promise<boolean> {
   const { project: stack, progress, setup, env, signal } = given;
   const { engine, cli } = setup;
@@ -30,7 +30,7 @@ export async function observe(given: Prepared): Promise<boolean> {
   if (taken.length > 0) throw new StackError('precondition', taken.map(({ message }) => message).join('\n'));
   progress.done('nothing in the way');
 
-  // Where the engine is in a virtual machine, its host-gateway leads to our loopback instead.
+  // If the engine runs in a virtual machine, its host-gateway points to this host's loopback address instead.
   const gateway = `${stack.variables.PAWS_SUBNET_PREFIX}.0.1`;
   const isOurs = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === gateway));
   const variables = { PAWS_PROJECT: stack.name, ...(isOurs ? { PAWS_WATCHER_ADDRESS: gateway } : {}) };
@@ -77,7 +77,7 @@ export async function observe(given: Prepared): Promise<boolean> {
 const megabytes = (sizes: readonly (number | null)[]): number =>
   Math.round(sizes.reduce<number>((sum, size) => sum + (size ?? 0), 0) / 2 ** 20);
 
-/** With the settings and the secrets of the stack. */
+/** Opens the Compose project of observe.yaml with the stack's settings and secrets. */
 function observerProject({ name, folder, envFiles }: ComposeProject, env: NodeJS.ProcessEnv): Promise<ComposeProject> {
   const path = join(folder, 'observe.yaml');
   const composeFile = {

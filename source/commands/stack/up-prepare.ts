@@ -23,7 +23,7 @@ import { stateDir } from '../../engine/state-dir.ts';
 import { twice } from '../../systems/kit/until.ts';
 import type { Output, Progress } from './progress.ts';
 
-/** What `up` knows once it has an engine. */
+/** The context of `up` once the engine is available. */
 export type Prepared = {
   readonly env: NodeJS.ProcessEnv;
   readonly stderr: Output;
@@ -34,10 +34,10 @@ export type Prepared = {
   readonly setup: EngineSetup;
 };
 
-/** An engine that has just started lists the containers that it starts again only some seconds after it holds their ports. */
+/** A newly started engine binds the ports of the containers it restarts several seconds before it lists them. */
 const proxiedMs = 15_000;
 
-/** Secrets and everything that could be in the way. Prints what was found; false: something must be changed first. */
+/** Ensures the secrets exist and runs the preflight checks. Prints any problems; returns false if one blocks the start. */
 export async function check(
   given: Prepared,
   services: readonly ComposeService[],
@@ -92,7 +92,7 @@ export async function check(
   return false;
 }
 
-/** The stack runs beside such rules, if not as well: what cannot be removed is no reason not to start it. */
+/** Removes stale NAT rules. Failure is only reported: the stack still runs with them, though less well. */
 async function clearStaleRules({ project, progress, setup }: Prepared): Promise<void> {
   const rules = await readStaleRules(
     setup.run,
@@ -105,8 +105,8 @@ async function clearStaleRules({ project, progress, setup }: Prepared): Promise<
 }
 
 /**
- * What all images are built from, made beside the installation of an engine that is lacking: whoever has none has no images
- * either. null: it is not needed, or must wait for the engine. Ends with `end`.
+ * Builds the base image's root filesystem while a missing engine is installed: no engine means no images either.
+ * Returns null if the tree is not needed or must wait for the engine. Call `end` to clean up.
  */
 export function earlyTree(options: {
   readonly env: NodeJS.ProcessEnv;
@@ -127,7 +127,7 @@ export function earlyTree(options: {
       tree = beginTree({ run, machine: readMachine(env), workFolder, say, onDetail, signal });
       tree.archive.then(
         () => line.done('a minimal Debian for the images'),
-        () => line.done(''), // told to who needs it
+        () => line.done(''), // the error is reported where the archive is awaited
       );
     },
     tree: () => tree,
@@ -135,7 +135,7 @@ export function earlyTree(options: {
   };
 }
 
-/** The base image, then the images that are missing or stale. */
+/** Builds the base image, then the images that are missing or stale. */
 export async function build(
   given: Prepared,
   compose: Compose,
@@ -156,7 +156,7 @@ export async function build(
     signal,
   });
   progress.done(baseImage);
-  const removed = tree?.end(); // it is large
+  const removed = tree?.end(); // delete the large tree early
   progress.step('images');
   for (const state of ['stale', 'missing'] as const) {
     const names = images.filter((image) => image.state === state).map(({ name }) => name);

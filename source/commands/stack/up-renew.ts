@@ -10,8 +10,8 @@ import type { Progress } from './progress.ts';
 import type { Mover } from './up-move.ts';
 
 /**
- * Tells which running containers Compose is about to make anew, and has members that stay as they are lead meanwhile. Where none
- * can, that is told: `up` is also how a sick stack is mended.
+ * Prints which running containers Compose will recreate, and moves leadership to unaffected members first. If none can
+ * take over, prints a note and continues, because `up` is also used to repair an unhealthy stack.
  */
 export async function leadElsewhere(options: {
   readonly compose: Compose;
@@ -19,7 +19,7 @@ export async function leadElsewhere(options: {
   readonly project: ComposeProject;
   readonly progress: Progress;
   readonly mover: Mover;
-  /** Services that are started. */
+  /** The services being started. */
   readonly names: readonly string[];
 }): Promise<void> {
   const { compose, setup, project, progress, mover } = options;
@@ -30,7 +30,7 @@ export async function leadElsewhere(options: {
   });
   const services = [...new Set(running.map(({ service }) => service))];
   const names = await wouldRecreate(compose, services).catch((error: unknown): readonly string[] => {
-    if (error instanceof StackError) return []; // an older Compose can't tell
+    if (error instanceof StackError) return []; // older Compose versions cannot report this
     throw error;
   });
   const anew = running.filter(({ name }) => names.includes(name));

@@ -12,10 +12,10 @@ import type { Monitor } from '../../monitor/types.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
 import { type Output, type Progress, type Row, seconds } from './progress.ts';
 
-/** Whether the stack is good by a deeper look than the containers' health; `lines` say what is still missing. */
+/** A readiness check that goes beyond container health. `lines` lists what is still missing. */
 export type Ready = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
 
-/** Good means that the monitor's verdict is ok: leaders elected, replicas streaming, Sentinels agreeing, a test write acknowledged. */
+/** Ready means the verdict is ok: leaders elected, replicas streaming, Sentinels agreeing, a test write acknowledged. */
 export async function readiness(monitor: Monitor): ReturnType<Ready> {
   monitor.start();
   const view = monitor.store.get();
@@ -38,11 +38,11 @@ export type WaitOptions = {
   readonly ready?: Ready | undefined;
   readonly deadlineMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** How often to look, ms. */
+  /** The polling interval, in ms. */
   readonly intervalMs?: number;
 };
 
-/** Waits until the stack is good, showing every service's state. false: not in time; why is on stderr. */
+/** Waits until the stack is ready, showing each service's state. On timeout, prints the reasons and returns false. */
 export async function awaitHealth(options: WaitOptions): Promise<boolean> {
   const { engine, project, services, progress, ready, signal, deadlineMs = 180_000, intervalMs = 400 } = options;
   const began = performance.now();
@@ -77,7 +77,7 @@ export async function awaitHealth(options: WaitOptions): Promise<boolean> {
   }
 }
 
-/** One list that fails says nothing of the stack: an engine under load misses a deadline, and answers the next time. */
+/** Returns a failed listing's error instead of throwing: an engine under load may time out once and then respond. */
 async function listed(engine: WaitOptions['engine']): Promise<readonly ContainerDetails[] | StackError> {
   try {
     return await engine.list();
@@ -87,11 +87,11 @@ async function listed(engine: WaitOptions['engine']): Promise<readonly Container
   }
 }
 
-/** The containers of a project's services, with replicas named. */
+/** Returns the containers of a project's services, with replica names filled in. */
 export const containersOf = (all: readonly ContainerDetails[], project: string): readonly ContainerDetails[] =>
   withReplicaNames(all.filter(({ container, labels }) => container.project === project && !isOneOff(labels)));
 
-/** One row for each replica of a scaled service, else one for the service. */
+/** Returns one row per replica of a scaled service, or one row for any other service. */
 function rowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly Row[] {
   const replicas = containers.filter(
     ({ container }) => container.service === service.name && container.replica !== undefined,
@@ -100,7 +100,7 @@ function rowsOf(service: ComposeService, containers: readonly ContainerDetails[]
   return replicas.map((replica) => rowOf(service, [replica])).sort(byName);
 }
 
-/** What is seen of a service: `healthy`, `starting`, `exited (1)`, `missing`. */
+/** Returns a service's progress row, with a state such as `healthy`, `starting`, `exited (1)` or `missing`. */
 export function rowOf(service: ComposeService, containers: readonly ContainerDetails[]): Row {
   const container = containers.find((each) => each.container.service === service.name)?.container;
   const name = container?.replica ?? service.name;
@@ -112,7 +112,7 @@ export function rowOf(service: ComposeService, containers: readonly ContainerDet
   return { name, state: health, tone: health === 'healthy' ? 'good' : health === 'unhealthy' ? 'bad' : 'busy' };
 }
 
-/** The last lines of those that are not well, without the secrets they were given. */
+/** Prints the last log lines of each unhealthy container, with its secrets redacted. */
 async function explain(
   { cli, stderr }: WaitOptions,
   rows: readonly Row[],

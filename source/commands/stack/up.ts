@@ -21,35 +21,35 @@ import { leadElsewhere } from './up-renew.ts';
 import { awaitHealth, containersOf, type Ready } from './up-wait.ts';
 
 export type UpOptions = {
-  /** null: `full` for our own stack, none for another's compose file. */
+  /** Null means `full` for the shipped stack, and no profile for a custom Compose file. */
   readonly profile: string | null;
   readonly project: string | null;
   readonly composeFile: string | null;
   readonly host: string | null;
   /** Whether packages may be installed. */
   readonly install: boolean;
-  /** With Prometheus beside it. */
+  /** Also start Prometheus. */
   readonly observe?: boolean;
   readonly env: NodeJS.ProcessEnv;
   readonly stderr: Output;
   readonly color: boolean;
-  /** Aborted by Ctrl+C: ends within a second, and the next `up` goes on from there. */
+  /** Aborted by Ctrl+C. The command then ends within a second, and the next `up` resumes the work. */
   readonly signal?: AbortSignal | undefined;
-  /** Says when the stack is good; without it, when every container is healthy. */
+  /** Decides when the stack is ready. Default: when every container is healthy. */
   readonly ready?: Ready | undefined;
-  /** How long to wait for that, ms. */
+  /** How long to wait for readiness, in ms. */
   readonly deadlineMs?: number | undefined;
-  /** How leaders are moved to those that stay. */
+  /** Opens the dependencies needed to move leadership to the remaining members. */
   readonly openMeans: OpenMeans;
-  /** The outside world, for tests. */
+  /** Overrides for tests. */
   readonly connect?: typeof connectEngine;
   readonly run?: Run;
 };
 
 /**
- * Brings the stack up and waits until it is healthy: engine, secrets, a look at what could be in the way, images, containers.
- * Does only what is missing, so it can be run again at any time. Returns 0 done, 1 failed, 130 interrupted; throws
- * StackError `usage` (64) and `no-engine` or `not-permitted` (69).
+ * Starts the stack (engine, secrets, preflight checks, images, containers) and waits until it is healthy. Idempotent.
+ * Returns 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage` (64), `no-engine` or
+ * `not-permitted` (69)
  */
 export async function up(options: UpOptions): Promise<number> {
   const project = await openComposeProject(options);
@@ -85,11 +85,11 @@ export async function up(options: UpOptions): Promise<number> {
     return 1;
   } finally {
     progress.close('done');
-    if (!options.signal?.aborted) await early?.end(); // interrupted, it is removed by the next run
+    if (!options.signal?.aborted) await early?.end(); // after an interrupt, the next run removes the tree
     (engine as EngineSetup | null)?.engine.close();
   }
 }
-/** Ends that are findings about the stack, not about the call. */
+/** Error kinds that indicate a problem with the stack rather than with the invocation. They exit with 1. */
 const failures = new Set(['precondition', 'rejected', 'timeout']);
 
 async function setUp(options: UpOptions, progress: Progress, early: Early): Promise<EngineSetup> {
@@ -116,7 +116,7 @@ async function bringUp(given: Given): Promise<number> {
   const outdated = images.filter(({ state }) => state !== 'current');
   if (!(await check(given, services, outdated.length > 0))) return 1;
 
-  // Made after the secrets, whose file it names.
+  // Create the Compose runner after the secrets, because it refers to their file.
   const { command } = setup.compose;
   const composeWith = (profiles: readonly string[]) =>
     composeOf(setup.run, { command, project, env: given.env, profiles });
@@ -131,7 +131,8 @@ async function bringUp(given: Given): Promise<number> {
   const waiting = { ...given, engine: setup.engine, cli: setup.cli, services };
   const leaving = leavingServices(project, services, await twice(setup.engine.list));
   if (leaving.length > 0) {
-    // `ready` judges all that exists, so it is asked only when what leaves is gone: a sick stack can be made smaller too.
+    // `ready` checks all containers, so skip it until the extra ones are removed. An unhealthy stack can then shrink
+    // too.
     if (!(await awaitHealth({ ...waiting, ready: undefined }))) return 1;
     await leave({ ...given, leaving });
   }
@@ -145,7 +146,7 @@ async function bringUp(given: Given): Promise<number> {
   return 0;
 }
 
-/** The profile's services, and `summoned` ones beside them. */
+/** Starts the profile's services and the temporary ones in `summoned`. */
 async function start(
   given: Given,
   compose: Compose,
@@ -155,7 +156,7 @@ async function start(
   const { project, progress, setup, signal } = given;
   progress.step('start');
   const names = [...new Set([...services.map(({ name }) => name), ...summoned])];
-  // Also those that leave: they may lead.
+  // Also resume paused containers that will be removed, because they may be leaders.
   const paused = withReplicaNames(await twice(setup.engine.list)).filter(
     ({ container }) => container.project === project.name && container.state === 'paused',
   );
@@ -167,9 +168,9 @@ async function start(
     );
   }
   await leadElsewhere({ ...given, compose, names });
-  // Our images are built by now. Another's are left to Compose, which builds those that are missing.
+  // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.
   const own = project.own ? ['--no-build', '--remove-orphans'] : [];
-  // Those who are started for a while are of other profiles, of which the rest must not start.
+  // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
   const named = summoned.length === 0 ? [] : names;
   await startContainers(compose, ['up', '--detach', ...own, ...named], {
     project: project.name,
@@ -180,11 +181,11 @@ async function start(
   progress.done(await countContainers(given, names));
 }
 
-/** `4 containers`. A scaled service has several, and one that is scaled to zero has none. */
+/** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
 async function countContainers({ project, setup }: Given, services: readonly string[]): Promise<string> {
   const containers = containersOf(await twice(setup.engine.list), project.name);
   return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }
 
-/** Another's compose file may have images to be fetched or built first. */
+/** Long, because a custom Compose file may have images to pull or build first. */
 const startDeadlineMs = 3_600_000;

@@ -3,15 +3,14 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import type { Flags } from '../flags.ts';
 
-/** `status` and the screen report an invalid `--config` file as their verdict, and `heal` must work in spite of one. */
+/** `status` and the TUI report an invalid `--config` file in their verdict, and `heal` must work despite one. */
 const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'heal'];
-/** These say which settings they take from `./.env`, because those decide which project is changed, and how. */
+/** These commands print the settings taken from `./.env`, because those decide which project is changed, and how. */
 const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
 
 /**
- * Runs before every command: refuses an invalid `--config` file at once, or adds the shipped stack's settings from `./.env`
- * to `env`, where the shell does not set them.
- * @throws StackError `usage`
+ * Runs before every command. Rejects an invalid `--config` file; without `--config`, copies the shipped stack's
+ * settings from `./.env` into `env`, unless the shell already sets them. @throws StackError `usage`
  */
 export async function loadUserFiles(flags: Flags, command: string | null, env: NodeJS.ProcessEnv): Promise<void> {
   if (flags.deadMan !== undefined) return;

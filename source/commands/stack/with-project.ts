@@ -9,8 +9,8 @@ import type { CommandMeans } from '../command-means.ts';
 import { untilAborted } from '../until-aborted.ts';
 
 /**
- * What a backup stands on, over the stack that is meant, for as long as `use` takes. Exits as `use` says, 130 where it was
- * interrupted; says why. @throws StackError `usage`, `no-engine`
+ * Opens the selected stack's action dependencies for a backup or restore, runs `use`, then closes them. Returns the
+ * exit code of `use`; if interrupted, prints the reason and returns 130. @throws StackError `usage`, `no-engine`
  */
 export async function withProject(
   given: CommandMeans,
@@ -35,7 +35,7 @@ export async function withProject(
   }
 }
 
-/** What actions stand on, over that project, with the members asked once. @throws StackError `no-engine` */
+/** Opens a project's action dependencies, after polling its members once. @throws StackError `no-engine` */
 export function openMeans(given: CommandMeans, project: string): ReturnType<typeof openActionMeans> {
   const { flags, env, program } = given;
   return openActionMeans({
@@ -53,7 +53,7 @@ export function openMeans(given: CommandMeans, project: string): ReturnType<type
   });
 }
 
-/** As flags and environment name it, else the stack that is watched: the one with the most members. */
+/** Returns the project named by flags or environment, else the monitored stack (the one with the most members). */
 export async function projectOf({ flags, env, openWatch }: CommandMeans): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {

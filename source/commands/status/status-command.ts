@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import type { CommandMeans } from '../command-means.ts';
 import { status } from './status.ts';
 
-/** `paws-top status`, and `paws-top` without a terminal: one report of the stack, with `--from` of a recording. */
+/** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
 export async function statusCommand({ flags, stdout, stderr, openMonitor }: CommandMeans): Promise<number> {
   const printed = { ...stdout, json: flags.json };
   if (flags.from !== undefined) {

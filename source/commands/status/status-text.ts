@@ -21,8 +21,9 @@ import {
 } from '../../text/plain-table.ts';
 
 /**
- * The report as `paws-top status` prints it: the verdict with the tolerances, the reasons, a table for each system. Lines
- * are no wider than `width` (40 at least) and end without blanks, the last without a line end; every fact stands on the line of its member, so that grep finds it.
+ * Formats the report for `paws-top status`: verdict and tolerances, reasons, and one table per system. Lines are at
+ * most `width` wide (minimum 40), with no trailing spaces and no final newline. Each member's data is on one line, for
+ * grep.
  */
 export async function statusText(report: Report, options: TextOptions): Promise<string> {
   const width = Math.max(40, options.width);

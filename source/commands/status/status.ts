@@ -8,18 +8,18 @@ import type { Members } from '../../systems/systems.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { statusText } from './status-text.ts';
 
-/** `status` exits like a monitoring plugin. */
+/** `status` uses the exit codes of a monitoring plugin. */
 const exitCodes: Record<Level, number> = { ok: 0, degraded: 1, down: 2, unknown: 3 };
 
 export type ReportOptions = TextOptions & {
   readonly json: boolean;
-  /** Resolves when the text is out: who ends the process before cuts it. */
+  /** Resolves once the text is flushed. Exiting the process earlier would truncate the output. */
   readonly write: (text: string) => Promise<void>;
 };
 
 export type StatusOptions = ReportOptions & {
   readonly monitor: Monitor;
-  /** How long to wait for `ok`, ms; null: do not wait. */
+  /** How long to wait for an `ok` verdict, in ms. Null means do not wait. */
   readonly waitMs: number | null;
 };
 
@@ -30,18 +30,18 @@ export async function status({ monitor, waitMs, ...options }: StatusOptions): Pr
   return printReport(report, options);
 }
 
-/** The same for a report that is there already. */
+/** Prints an existing report and returns the exit code of its verdict. */
 export async function printReport(report: Report, { json, write, ...options }: ReportOptions): Promise<number> {
   await write(json ? `${JSON.stringify(report, null, 2)}\n` : `${await statusText(report, options)}\n`);
   return exitCodes[report.verdict.level];
 }
 
-/** Asks twice, a moment apart, since rates (CPU, transactions) are differences. */
+/** Polls twice, a moment apart, because rates (CPU, transactions) need two samples. */
 async function once(monitor: Monitor): Promise<Report> {
   await monitor.refresh();
   if (latest(monitor).verdict.level !== 'unknown') {
     await Promise.all([sleep(ratesMs), monitor.prove()]);
-    // Who hangs has had his time already.
+    // Do not wait again for members that already timed out.
     await Promise.race([monitor.refresh(), sleep(againMs * distance(), undefined, { ref: false })]);
   }
   return latest(monitor);
@@ -50,7 +50,7 @@ async function once(monitor: Monitor): Promise<Report> {
 const ratesMs = 250;
 const againMs = 900;
 
-/** Resolves with the first report that is ok after a test write, or with the last one when the time is over. */
+/** Resolves with the first report that is ok after a test write, or with the latest report on timeout. */
 async function untilOk(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
@@ -79,7 +79,7 @@ async function untilOk(monitor: Monitor, waitMs: number): Promise<Report> {
 
 const retryMs = 1_000;
 
-/** An engine that takes the connection and says nothing: nothing is known, and that is what is reported. */
+/** Builds the report for an engine that accepts the connection but never responds: a timeout, with nothing known. */
 function unanswered(waitMs: number): Report {
   const at = Date.now();
   const message = `the engine has not answered within ${waitMs / 1_000} s`;

@@ -7,7 +7,7 @@ import { nodeName } from '../../engine/swarm/task.ts';
 import { until } from '../../systems/kit/until.ts';
 import { type Ground, hasLabel, listing, onSwarm, placeLabels, type SwarmOptions } from './nodes.ts';
 
-/** `down --swarm`. Volumes can only be removed by the engine of their own node. */
+/** `down --swarm`: removes the stack. A volume can only be removed through the engine of its own node. */
 export const down = (options: SwarmOptions & { readonly volumes: boolean }): Promise<number> =>
   onSwarm(options, async (ground) => {
     const { project, progress, manager, connected } = ground;
@@ -19,7 +19,8 @@ export const down = (options: SwarmOptions & { readonly volumes: boolean }): Pro
       return (await Promise.all([manager.docker(...listing('network', project.name)), ...containers])).flat().length;
     };
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
-    // Until then volumes are in use, and the next deployment would take a network that is about to go.
+    // Wait for the tasks to end. Until then volumes are in use, and a new deployment would reuse a network being
+    // removed.
     await until(async () => ((await left()) === 0 ? true : null), {
       everyMs: 1_000,
       deadlineMs: 120_000,
@@ -30,7 +31,7 @@ export const down = (options: SwarmOptions & { readonly volumes: boolean }): Pro
     return 0;
   });
 
-/** Data that is removed on some nodes only makes no cluster any more. */
+/** Requires a connection to every node with data, because removing the data on only some nodes breaks the cluster. */
 function requireAllNodes({ nodes, connected }: Ground): void {
   const unnamed = nodes.filter(
     (node) =>
@@ -51,12 +52,12 @@ async function removeData({ env }: SwarmOptions, { project, manager, connected }
     if (volumes.length > 0) await docker('volume', 'rm', ...volumes);
     removed += volumes.length;
   }
-  // A Compose project of the same name has the same passwords.
+  // Keep the secrets if a Compose project of the same name still has volumes: it shares the passwords.
   if ((await volumesOf(manager.cli, project.name)).size === 0) await removeSecrets(env, project.name, manager.engine);
   return removed;
 }
 
-/** For a plain `down`, which would find nothing of a stack, and forget the passwords of its data. @throws StackError `rejected` */
+/** Stops a plain `down` on a Swarm stack: it would find nothing and delete the passwords. @throws StackError `rejected` */
 export async function refuseStack(cli: Run, name: string, withVolumes: boolean): Promise<void> {
   for (const kind of ['service', 'container', ...(withVolumes ? ['volume'] : [])]) {
     if ((await cli(listing(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {

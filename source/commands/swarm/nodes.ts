@@ -11,35 +11,35 @@ import { untilAborted } from '../until-aborted.ts';
 
 export type SwarmOptions = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
 
-/** A node whose engine was named. */
+/** A swarm node whose engine was specified and is connected. */
 export type Connected = {
   readonly engine: Engine;
   readonly cli: Run;
-  /** The lines that a docker command prints there. @throws StackError `rejected` */
+  /** Runs a docker command on this node and returns its output lines. @throws StackError `rejected` */
   readonly docker: (...argv: readonly string[]) => Promise<string[]>;
 };
 
 export type Ground = {
   readonly project: ComposeProject;
   readonly progress: Progress;
-  /** The whole swarm. */
+  /** The engine that represents the whole swarm. */
   readonly engine: Engine;
   readonly manager: Connected;
   readonly connected: readonly Connected[];
   readonly nodes: readonly Node[];
 };
 
-/** What swarm.yaml holds the first, second and third member of each system to. */
+/** The node labels that swarm.yaml uses to pin the first, second and third member of each system. */
 export const placeLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
 export const hasLabel = ({ Spec }: Node, label: string): boolean => Spec.Labels?.[label] === 'true';
 
-/** The words that list a stack's services, volumes or networks. */
+/** Returns the docker arguments that list a stack's services, volumes or networks. */
 export const listing = (kind: string, stack: string): string[] => [
   ...[kind, 'ls', '--quiet', '--filter'],
   `label=com.docker.stack.namespace=${stack}`,
 ];
 
-/** Runs a command on the swarm. Returns its exit code; throws what `up` throws. */
+/** Runs a command on the swarm and returns its exit code. Throws the same errors as `up`. */
 export async function onSwarm(options: SwarmOptions, work: (ground: Ground) => Promise<number>): Promise<number> {
   const { env, stderr, signal, color } = options;
   if (options.composeFile !== null) {

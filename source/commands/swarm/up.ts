@@ -19,7 +19,7 @@ import { type Ground, hasLabel, listing, onSwarm, placeLabels } from './nodes.ts
 
 const profile = 'full';
 
-/** `up --swarm`: secrets, images on every connected node, a node for each member, swarm.yaml, and the wait until all is well. */
+/** `up --swarm`: prepares secrets and images, assigns members to nodes, deploys swarm.yaml, and waits until healthy. */
 export function up(options: UpOptions): Promise<number> {
   if ((options.profile ?? profile) !== profile) throw new StackError('usage', `--swarm has one profile: ${profile}`);
   if (options.observe)
@@ -70,7 +70,7 @@ async function secretsOf({ env }: UpOptions, { project, engine, manager }: Groun
 
 type Images = readonly { readonly name: string; readonly id: string }[];
 
-/** On the manager, built where they are not current. */
+/** Returns the images on the manager, after building any that are missing or stale. */
 async function imagesOf(options: UpOptions, { project, progress, manager }: Ground): Promise<Images> {
   const images = await imageStates({ project, services: servicesOf(project.file, profile), cli: manager.cli });
   const outdated = images.filter(({ state }) => state !== 'current');
@@ -83,7 +83,7 @@ async function imagesOf(options: UpOptions, { project, progress, manager }: Grou
   return images.map(({ name }, index) => ({ name, id: ids[index] ?? name }));
 }
 
-/** There is no registry between the nodes, so images go by way of this machine. */
+/** Copies missing images to each connected node through this machine, because the nodes share no registry. */
 async function spread(images: Images, { manager, connected, progress }: Ground): Promise<void> {
   for (const { docker, engine } of connected) {
     const there = await docker('image', 'ls', '--quiet', '--no-trunc');
@@ -101,7 +101,7 @@ async function spread(images: Images, { manager, connected, progress }: Ground):
   }
 }
 
-/** A label stays where it is, for the data is there. A new one goes to the node that has the fewest, a connected one first. */
+/** Existing labels stay with their data. A new label goes to the node with the fewest, preferring connected nodes. */
 async function place(images: Images, { nodes, manager, connected, progress }: Ground): Promise<void> {
   progress.step('nodes');
   const rank = ({ ID }: Node): number =>

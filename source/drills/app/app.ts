@@ -5,17 +5,17 @@ import type { App } from '../../base/app.ts';
 import { clip } from '../../base/format.ts';
 import { redactShellCommand } from '../../base/redact/arguments.ts';
 
-/** Why it is not well, a few words; null: it is. */
+/** Health-checks an application once. Resolves with a short failure reason, or null if it is healthy. */
 export type AskApp = (app: App, deadlineMs: number, onBody?: (body: string) => void) => Promise<string | null>;
 
 const secret = /pass|secret|token|key|auth/i;
-/** What curl, redis-cli and others are given a password by. */
+/** Matches the options and variables that pass a password to curl, redis-cli and similar tools. */
 const secretOption =
   /((?:\s(?:-a|-u|--user|--pass|--password|--token)[\s=]|_(?:AUTH|PWD|PASS)=)\s*)(?:"[^"]*"|'[^']*'|\S+)/g;
 const secretHeader = /((?:authorization|cookie|token|key):\s*)[^"']+/gi;
 const short = (text: string): string => clip(text.slice(0, 2_000), 200);
 
-/** As it may be printed: without what lets somebody in. */
+/** Returns the application's URL or command for display, with credentials redacted. */
 export function nameOf(app: App): string {
   if ('command' in app)
     return short(redactShellCommand(app.command.replace(secretOption, '$1…').replace(secretHeader, '$1…')));
@@ -28,10 +28,10 @@ export function nameOf(app: App): string {
 export const askApp: AskApp = (app, deadlineMs, onBody = () => {}) =>
   'command' in app ? run(app.command, deadlineMs) : get(app, deadlineMs, onBody);
 
-/** More of an answer is not looked at. */
+/** Response bodies are only read up to this size. */
 const mostBytes = 65_536;
 
-/** Each over a connection of its own, as somebody who comes anew. Certificates of development are taken as they are. */
+/** Sends the request on a new connection, like a new client. Skips certificate checks to allow development certificates. */
 function get(
   app: Extract<App, { readonly url: string }>,
   deadlineMs: number,
@@ -62,13 +62,13 @@ function get(
       answer.on('end', () => end(isSaid() ? null : `without "${text}"`));
       answer.on('error', (error: NodeJS.ErrnoException) => end(error.code ?? error.message));
     });
-    // Node frames no body of a GET or DELETE by itself.
+    // Node does not set the framing headers for the body of a GET or DELETE request.
     if (body !== undefined) asked.setHeader('content-length', Buffer.byteLength(body));
     asked.end(body);
   });
 }
 
-/** In a process group of its own, so that what the shell has started ends with it. */
+/** Runs the command in its own process group, so that killing it also kills the shell's children. */
 const run = (command: string, deadlineMs: number): Promise<string | null> =>
   new Promise<string | null>((resolve, reject) => {
     const child = spawn(command, { shell: true, detached: true, stdio: 'ignore' });

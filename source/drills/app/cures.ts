@@ -5,7 +5,7 @@ import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isFailing } from './judge.ts';
 
-/** So late after its databases it is the application that has to be mended. */
+/** An application that recovers at least this long after its databases has a problem of its own. */
 const lateMs = 2_000;
 
 const programs: readonly (readonly [RegExp, Runtime])[] = [
@@ -15,13 +15,13 @@ const programs: readonly (readonly [RegExp, Runtime])[] = [
   [/^(psql|pgbench)$/, 'libpq'],
 ];
 
-/** A process is named `node (pid 812)`. The name of a container says nothing about what runs in it. */
+/** Infers the runtime from a process name like `node (pid 812)`. A container's name does not reveal its runtime. */
 function runtimeOf(client: string): Runtime {
   const program = /^(\S+) \(pid \d+\)$/.exec(client)?.[1] ?? '';
   return programs.find(([pattern]) => pattern.test(program))?.[1] ?? 'unknown';
 }
 
-/** The report with what is known to help against what was seen, for the systems that were broken. */
+/** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
 export async function withCures(report: DrillReport): Promise<DrillReport> {
   const { apps = [], stranded = [] } = report;
   const failing = apps.filter((app) => isFailing(app) && app.excused === undefined);
@@ -37,7 +37,7 @@ export async function withCures(report: DrillReport): Promise<DrillReport> {
       hangs: late.some(({ why }) => /^(no answer|not done) within/.test(why ?? '')),
     };
     const runtimes = own.map(({ client }) => runtimeOf(client));
-    // An application is known only by its URL: one that is late and not among the stranded clients may be written in anything.
+    // Only an application's URL is known, so a slow one that is not a stranded client may use any runtime.
     if (late.length > own.length) runtimes.push('unknown');
     return ((await clients?.())?.cures ?? []).flatMap(({ runtimes: meant, ...cure }) =>
       seen[cure.of] && (meant?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [cure] : [],

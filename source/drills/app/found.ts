@@ -7,13 +7,13 @@ import { publishedEndpoint } from '../../systems/find/endpoints.ts';
 import type { Seen } from '../../systems/kit/drills/types.ts';
 import { askApp } from './app.ts';
 
-/** Where applications say by habit whether they are well; else it is their front page. */
+/** Conventional health check paths, with the front page as a fallback. */
 const paths = ['/health', '/healthz', '/'];
-/** Many answer 200 as long as they run, and say in the body whether their databases do. */
+/** Many applications return 200 whenever they are running, and report their databases' health only in the body. */
 const wellWords = ['ok', 'UP', 'pass', 'healthy'].map((word) => `"status":"${word}"`);
 const deadlineMs = 1_000;
 
-/** Applications that nobody has named: ports that clients of the members publish, and that answer a GET. */
+/** Discovers unconfigured applications: containers that connect to a member and answer a GET on a published port. */
 export async function findApps({ snapshot }: Seen, engine: Engine): Promise<readonly App[]> {
   const clients = new Set(
     snapshot.containers.flatMap(({ id, role }) => (role === null || role === 'backend' ? [id] : [])),

@@ -2,21 +2,21 @@ import { none } from '../../base/format.ts';
 import type { AppResult, DrillReport } from '../../systems/kit/drills/types.ts';
 import { seconds } from '../words.ts';
 
-/** Whether it was failing when the drill ended. Older reports lack `failingSinceMs`. */
+/** Whether the application was failing when the drill ended. Older reports lack `failingSinceMs`. */
 export const isFailing = ({ backMs, failingSinceMs }: AppResult): boolean =>
   backMs === null || failingSinceMs !== undefined;
 
 const isAtFault = (app: AppResult): boolean => isFailing(app) && app.excused === undefined;
 
-/** Why an application fails the drill, in sentences; empty: it does not. */
+/** Returns the reasons why an application fails the drill, as sentences. Empty if it does not fail the drill. */
 export const appFailures = (app: AppResult): readonly string[] => [
   ...(isAtFault(app) ? [appWords(app)] : []),
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
 
 /**
- * Adds the applications to a report. One that is failing at the end fails the drill, unless it is excused: then nothing is
- * known of it, and the drill cannot pass either.
+ * Adds application results to a report. An application that is still failing at the end fails the drill. If its failure
+ * is excused (the database was down, or the drill was stopped), the drill is inconclusive instead.
  */
 export function withApps(report: DrillReport, apps: readonly AppResult[]): DrillReport {
   if (apps.length === 0) return report;
@@ -34,7 +34,7 @@ const excuses = {
   stopped: 'The drill was stopped, so this does not count against the application.',
 } as const;
 
-/** A sentence: `http://… answered again after 34.2 s, 12.3 s after its databases took writes.` */
+/** Returns a sentence such as `http://… answered again after 34.2 s, 12.3 s after its databases took writes.` */
 export function appWords(result: AppResult): string {
   const { app, outageMs, backMs, ownMs, why, failingSinceMs, excused } = result;
   if (isFailing(result)) {
@@ -49,10 +49,10 @@ export function appWords(result: AppResult): string {
   return `${app} answered again after ${seconds(backMs)}${own}.`;
 }
 
-/** The cell "back after" of a table. */
+/** Formats the "back after" table cell. */
 export const backAfter = ({ backMs, excused }: AppResult): string =>
   backMs !== null ? seconds(backMs) : excused === undefined ? 'never' : none;
 
-/** Each cure with its source. */
+/** Formats each remedy with its source. */
 export const cureWords = ({ cures = [] }: DrillReport): readonly string[] =>
   cures.map(({ text, source }) => `${text} See ${source}`);

@@ -4,17 +4,17 @@ import type { AppResult } from '../../systems/kit/drills/types.ts';
 import { median } from '../words.ts';
 import { type AskApp, askApp, nameOf } from './app.ts';
 
-/** Ten times a second, whatever became of those before. */
+/** Requests are sent ten times per second, without waiting for earlier ones. */
 const everyMs = 100;
 const deadlineMs = 1_000;
-/** A command may take its time to start: one after the other. */
+/** Commands can be slow to start, so they get a longer timeout and run one at a time. */
 const commandDeadlineMs = 5_000;
-/** Where answers go on, some may be so late; a longer gap is an outage. */
+/** Gaps between successful responses up to this long are normal. A longer gap is an outage. */
 const lateMs = 1_000;
 
 export type Answer = { readonly at: number; readonly endedAt: number; readonly why: string | null };
 
-/** Asks an application until it is stopped. Times are monotonic ms. */
+/** Health-checks an application repeatedly until stopped. Times are monotonic ms. */
 export function probeApp(app: App, ask: AskApp = askApp) {
   const answers: Answer[] = [];
   const stopping = new AbortController();
@@ -37,17 +37,17 @@ export function probeApp(app: App, ask: AskApp = askApp) {
     name: nameOf(app),
     isFound: 'found' in app,
     answers: (): readonly Answer[] => answers,
-    /** How it was the last time, once it has answered; null: well. */
+    /** Returns the failure reason of the latest check, or null if it succeeded. */
     trouble: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers)?.why ?? null)),
     stop: () => stopping.abort(),
   };
 }
 export type AppProbe = ReturnType<typeof probeApp>;
 
-/** An application that has not answered by then, long after its databases, does not come back by itself. */
+/** An application that is still down this long after its databases recovered will not recover on its own. */
 const mostBackMs = 60_000;
 
-/** Waits until all of them are well, for a minute at most. */
+/** Waits until all applications are healthy, for at most a minute. */
 export async function appsBack(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
   const until = performance.now() + mostBackMs;
   while (!signal.aborted && performance.now() < until && probes.some((probe) => probe.trouble() !== null)) {
@@ -61,19 +61,19 @@ const latest = (answers: readonly Answer[]): Answer | undefined =>
 /** Monotonic ms. */
 export type Interval = { readonly start: number; readonly end: number };
 
-/** An application that fails with its database is given this long, in all, while that accepts writes. */
+/** How long, in total, an application that failed with its database may keep failing while the database accepts writes. */
 const recoveryGraceMs = 10_000;
 
 type DrillTimes = {
   readonly injectedAt: number;
-  /** When its databases accepted writes again; null: that is not known. */
+  /** When the application's databases accepted writes again. Null if unknown. */
   readonly writableAt: number | null;
-  /** When any of its databases acknowledged no writes. */
+  /** The intervals in which at least one of its databases acknowledged no writes. */
   readonly databaseOutages?: readonly Interval[];
   readonly isStopped?: boolean;
 };
 
-/** Measures an application: its longest time without a good answer, when it came back, and whether it is failing at the end. */
+/** Measures an application's longest downtime, its recovery time, and whether it is still failing at the end. */
 export function appResult({ name, answers }: Pick<AppProbe, 'name' | 'answers'>, times: DrillTimes): AppResult {
   const { injectedAt, writableAt, databaseOutages = [], isStopped = false } = times;
   const all = answers().toSorted((a, b) => a.endedAt - b.endedAt);
@@ -85,7 +85,7 @@ export function appResult({ name, answers }: Pick<AppProbe, 'name' | 'answers'>,
   const tail = { start: good.at(-1)?.endedAt ?? injectedAt, end: all.at(-1)?.endedAt ?? injectedAt };
   const isFailing = good.length === 0 || lengthOf(tail) >= lateMs;
   const took = good.map((one) => one.endedAt - one.at);
-  // Between two answers of a slow command there is always the time that it takes.
+  // A slow command's own duration always separates two responses, so it does not count as an outage.
   const usualMs = median(took) ?? 0;
   const last = gaps.findLast((gap) => lengthOf(gap) > lateMs + usualMs);
   const hasFigures = !isFailing || last !== undefined;
@@ -111,7 +111,7 @@ export function appResult({ name, answers }: Pick<AppProbe, 'name' | 'answers'>,
 const lengthOf = ({ start, end }: Interval): number => end - start;
 const longest = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
 
-/** How much of an interval lies outside all the others, which overlap it. */
+/** Returns the length of `whole` that none of `others` covers. Each of `others` must overlap `whole`. */
 function uncoveredMs(whole: Interval, others: readonly Interval[]): number {
   let reached = whole.start;
   let sum = 0;

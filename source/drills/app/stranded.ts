@@ -11,21 +11,21 @@ import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isFailing } from './judge.ts';
 
-/** Who just tries one member after the other has found the right one by then. */
+/** A client that simply tries each member in turn has found the new leader within this time. */
 const graceMs = 2_500;
-/** A drill ends the moment that the former leader is back; who knows no other member has yet to dial it again. */
+/** A drill ends as soon as the old leader is back. Clients that know no other member need this long to reconnect to it. */
 const redialMs = 1_000;
 
 type Means = {
   readonly engine: Engine;
   readonly survey: () => Promise<readonly Access[]>;
-  /** Those of before the fault. */
+  /** The member connections from before the fault. */
   readonly ways: readonly Access[];
   readonly signal: AbortSignal;
   readonly note: (source: string, text: string) => void;
 };
 
-/** The report with the clients that still hold on to who led before; what can't be looked at is noted. */
+/** Adds to the report the clients still connected to a former leader. If they cannot be inspected, notes that instead. */
 export async function withStranded(
   report: DrillReport,
   after: Seen | null,
@@ -42,7 +42,7 @@ export async function withStranded(
     const ground = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
     await redialled;
     const locate = () => holding.locate(moved, ground);
-    // Rapid samples are cheap only on a local engine, and worth the wait only if an application is still failing.
+    // Rapid sampling is cheap only on a local engine, and worth the wait only if an application is still failing.
     const isWorthBurst = engine.local && report.apps?.some(isFailing) === true;
     const [lasting, brief] = await Promise.all([connected(locate), isWorthBurst ? redialling(locate, signal) : []]);
     const still = [...new Map([...brief, ...lasting].map((one) => [strandedKey(one), one])).values()];
@@ -55,7 +55,7 @@ export async function withStranded(
   }
 }
 
-/** The clients that are at a former leader now, and still are after the grace period. */
+/** Returns the clients that are connected to a former leader both now and after the grace period. */
 async function connected(locate: () => Promise<Located>): Promise<readonly Stranded[]> {
   const first = (await locate()).stranded.map(strandedKey);
   if (first.length === 0) return [];
@@ -63,10 +63,10 @@ async function connected(locate: () => Promise<Located>): Promise<readonly Stran
   return (await locate()).stranded.filter((one) => first.includes(strandedKey(one)));
 }
 
-/** Fewer than the monitor requires, since an application is known to be failing. Only 3 to 5 % of samples find a `pg.Pool`. */
+/** Lower than the monitor's threshold, as an application is known to be failing. Only 3 to 5 % of samples catch a `pg.Pool`. */
 const minSightings = 4;
 
-/** The clients that connect to a former leader again and again, each time briefly. */
+/** Returns the clients that repeatedly make short-lived connections to a former leader. */
 async function redialling(locate: () => Promise<Located>, signal: AbortSignal): Promise<readonly Stranded[]> {
   const sightings = createSightings(minSightings);
   const start = performance.now();

@@ -14,8 +14,8 @@ import { changesNetwork } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';
 
 /**
- * Breaks everything the plan says, each fault in the journal before. `mends`: there is something to undo.
- * @throws StackError, with everything undone again as far as that could be done now: what could not is still noted
+ * Injects all faults of the plan, writing each to the journal first. `mends` is true if there is something to undo.
+ * @throws StackError after undoing as much as possible; faults that could not be undone stay in the journal
  */
 export async function breakThings(options: {
   readonly plan: DrillPlan;
@@ -31,9 +31,9 @@ export async function breakThings(options: {
   const each = plan.breaks.flatMap(({ fault, targets, afterMs = 0 }) =>
     targets.map((target) => ({ fault, target, afterMs })),
   );
-  // A host is cut once, for all its members.
+  // Partition a host only once, however many of its members are targets.
   const distinct = [...new Map(each.map((one) => [hostCutBy(one.fault) ?? one, one])).values()];
-  // Each engine dates its faults by its own clock.
+  // Each engine timestamps its faults with its own clock.
   const watches = new Map<Engine, InjectionWatch>();
   const injectionsAt = ({ containerId }: Target): InjectionWatch => {
     const engine = ground.engine.hosts?.of(containerId) ?? ground.engine;
@@ -62,7 +62,7 @@ export async function breakThings(options: {
         what: `${faultName(fault)}: ${hostCutBy(fault) ?? target.name}`,
       });
     }
-    // All that comes at once before any of it; what comes later when it comes, since healing waits for what is young.
+    // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
     for (const one of prepared) if (one.afterMs === 0) await note(one);
     signal.throwIfAborted();
     for (const { fault, target } of each) insist(ledgers, fault, target, seen);
@@ -86,7 +86,7 @@ export async function breakThings(options: {
         giveUp.abort();
       }
     });
-    // What is still coming about could not be undone: a stop takes as long as the member likes.
+    // Wait for all injections: one in progress cannot be undone, and a graceful stop can take arbitrarily long.
     await Promise.all(injected);
     unanswered = failures.some(isUnanswered);
     if (failures.length > 0) throw failures[0];
@@ -99,7 +99,7 @@ export async function breakThings(options: {
   }
 }
 
-/** Whether what was asked for may still be done. */
+/** True if the request got no response, so it may still take effect. */
 const isUnanswered = (error: unknown): boolean =>
   error instanceof StackError && ['timeout', 'closed', 'no-engine'].includes(error.kind);
 
@@ -110,7 +110,7 @@ type Prepared = PreparedFault & {
   readonly what: string;
 };
 
-/** `at`: when it took effect, monotonic ms. `done`: the call has come back. */
+/** Injects one fault. `at` is when it took effect, in monotonic ms. `done` settles when the call returns. */
 async function inject(
   { inject, fault, target, what }: Prepared,
   injections: InjectionWatch,
@@ -119,13 +119,13 @@ async function inject(
   const askedAt = performance.now();
   const since = Date.now();
   const done = inject();
-  done.catch(() => {}); // awaited by whoever called
+  done.catch(() => {}); // the caller awaits `done`
   const request = requestCalled(fault.kind)?.request;
   if (request !== undefined && request.dated === undefined) {
     note('paws-top', what, askedAt);
     return { at: askedAt, done };
   }
-  // A stop takes as long as the member likes: the engine tells at once that it has begun.
+  // A graceful stop can take arbitrarily long, but the engine emits an event as soon as it begins.
   const told = await Promise.race([eventOf(injections, fault, target, since), done.then(never, fail)]);
   const theirs = told !== null || changesNetwork(fault) || request?.dated === 'engine';
   const at = monotonicOf(told ?? (await done).at, theirs ? injections.skewMs() : 0);
@@ -137,14 +137,14 @@ const fail = (error: unknown): never => {
   throw error;
 };
 
-/** The old primary is written to whatever it claims, where it may go on without knowing. */
+/** Keeps writing to the old primary, whatever role it reports, if the fault may leave it unaware of the failover. */
 function insist(ledgers: readonly Ledger[], fault: Fault, target: Target, { report }: Seen): void {
   if (!leavesOldPrimary(fault)) return;
   const ledger = ledgers.find(({ system }) => system === target.system);
   if (ledger !== undefined && leaderOf(report, ledger.system) === target.name) ledger.insist(target.name);
 }
 
-/** What the engine calls the faults that it commits itself; null: not its doing. */
+/** The engine events emitted for each fault that the engine itself performs. Other faults have no entry. */
 const eventNames: Partial<Record<Fault['kind'], readonly string[]>> = {
   kill: ['kill', 'die'],
   stop: ['kill', 'stop', 'die'],

@@ -6,10 +6,10 @@ import { clearHostScript, effectTime, hostCutScript } from '../../systems/kit/dr
 import type { Fault, Target, Undo } from '../../systems/kit/drills/types.ts';
 import type { FaultGround, PreparedFault } from './faults.ts';
 
-/** The host that a fault cuts off as a whole; null: it is done to a member. */
+/** Returns the host that a fault partitions as a whole, or null if the fault targets a member. */
 export const hostCutBy = (fault: Fault): string | null => (fault.kind === 'partition' ? (fault.host ?? null) : null);
 
-/** Rules in the machine's own network, so that all on it is cut at the same moment. `target`: a member there. */
+/** Prepares firewall rules in the host's own network, which cut off all its members at once. `target` is one of them. */
 export async function prepareHostCut(
   name: string,
   target: Target,
@@ -42,7 +42,7 @@ export async function prepareHostCut(
   };
 }
 
-/** What was done; null: there was nothing to remove. */
+/** Removes a host partition's rules. Returns a description of what was done, or null if there was nothing to remove. */
 export async function clearHost(
   { engine: address, name }: Extract<Undo, { op: 'clear-host' }>,
   { engine, project }: Pick<FaultGround, 'engine' | 'project'>,

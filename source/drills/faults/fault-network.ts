@@ -13,7 +13,7 @@ import {
 } from '../../systems/kit/drills/network-rules.ts';
 import type { Fault, Target } from '../../systems/kit/drills/types.ts';
 
-/** What is done in a member's own network namespace, and so needs the helper image. */
+/** A fault that is injected in a member's network namespace, and therefore needs the helper image. */
 export type NetworkFault = Extract<Fault, { kind: 'partition' | 'delay' | 'loss' | 'rate' }>;
 
 export function changesNetwork(fault: Fault): fault is NetworkFault {
@@ -21,8 +21,8 @@ export function changesNetwork(fault: Fault): fault is NetworkFault {
 }
 
 /**
- * The script that makes the fault. `all` is every container there is. Throws `precondition` where the member has no
- * network of its own, or nobody to be cut from: rules in the host's namespace would hit everything on it.
+ * Returns the fault's script. `all` lists every container. Throws `precondition` if there are no peers to partition
+ * from, or if the member has no network of its own: rules in the host's namespace would affect the whole host.
  */
 export function networkScript(
   fault: NetworkFault,
@@ -54,7 +54,7 @@ function peersOf({ from }: Extract<Fault, { kind: 'partition' }>, target: Target
   return new Set(cut.map(({ container }) => container).filter((container) => container !== target.container));
 }
 
-/** Runs it beside the member; resolves with the time at which it took effect, epoch ms by the engine's clock. */
+/** Runs the script in a sidecar of the member. Resolves with the time it took effect, in epoch ms by the engine's clock. */
 export async function injectNetwork(
   control: Control,
   script: string,
@@ -71,7 +71,7 @@ export async function injectNetwork(
   throw new StackError('rejected', `the network of ${target.name} could not be changed: ${why}`);
 }
 
-/** Removes what network faults left; whether there was something. */
+/** Removes the rules of network faults. Returns whether there were any. */
 export async function clearNetwork(control: Control, containerId: string, project: string): Promise<boolean> {
   const { exitCode, output } = await beside(control, containerId, clearScript, project);
   if (exitCode !== 0) {
@@ -86,11 +86,11 @@ export async function clearNetwork(control: Control, containerId: string, projec
 }
 
 /**
- * Whether packets can be delayed: by the engine's kernel, as found out in this running container's namespace, which feels
- * nothing of it. False where it has no network of its own. Needs the helper image.
+ * Checks whether the engine's kernel can delay packets (netem), by a harmless test in a running container's namespace.
+ * Returns false if the container has no network of its own. Needs the helper image.
  */
 export async function hasNetem(control: Control, runningContainerId: string, project: string): Promise<boolean> {
-  if ((await control.networksOf(runningContainerId)).length === 0) return false; // it may be the host's
+  if ((await control.networksOf(runningContainerId)).length === 0) return false; // it may use the host's network
   return (await beside(control, runningContainerId, netemScript, project)).exitCode === 0;
 }
 

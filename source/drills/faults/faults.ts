@@ -12,26 +12,26 @@ type Asked = {
 export type FaultGround = {
   readonly engine: Engine;
   readonly project: string;
-  /** Everybody that a partition could cut from. */
+  /** All members that a partition could separate the target from. */
   readonly access: readonly Pick<Access, 'member'>[];
-  /** Faults that are requests to the systems themselves, by their names. */
+  /** The faults that are requests to the systems themselves, by fault kind. */
   readonly requests: Readonly<Record<string, Asked>>;
 };
 
 export type PreparedFault = {
-  /** Known before anything is broken, so that it can be written down first. */
+  /** Computed before the fault is injected, so that it can be written to the journal first. */
   readonly undo: readonly Undo[];
   /**
-   * Breaks it; `at` is when, epoch ms: for network faults and a crash when it took effect by the engine's clock, else just
-   * before the call (of container faults the engine's event tells the exact time). Throws StackError, and what was done
-   * until then is undone by `undo`.
+   * Injects the fault. `at` (epoch ms) is when a network fault or crash took effect, by the engine's clock. For other
+   * faults it is the time just before the call; the engine's event gives the exact time of a container fault. Throws
+   * StackError, in which case `undo` reverts any partial effect.
    */
   inject(): Promise<{ readonly at: number }>;
 };
 
 /**
- * Looks at everything a fault needs and at what must be put back, and changes nothing. Throws StackError: `precondition`
- * where the fault makes no sense now (the container does not run, has no network of its own, nobody to be cut from).
+ * Collects what is needed to inject and undo a fault, without changing anything. Throws StackError `precondition` if
+ * the fault is not possible now: the container is not running, has no network of its own, or has no peers.
  */
 export async function prepareFault(fault: Fault, target: Target, ground: FaultGround): Promise<PreparedFault> {
   const { engine } = ground;
@@ -82,7 +82,7 @@ async function timed(run: () => Promise<unknown>): Promise<{ at: number }> {
   return { at: isDated(answer) ? answer.at : at };
 }
 
-/** An action may know better when it began to matter. */
+/** An action may return a more accurate time of its own. */
 const isDated = (answer: unknown): answer is { readonly at: number } =>
   typeof answer === 'object' && answer !== null && 'at' in answer && typeof answer.at === 'number';
 

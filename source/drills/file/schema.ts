@@ -9,7 +9,7 @@ import { measuredSystems, passing } from '../measured.ts';
 import { requestNames } from '../requests.ts';
 import { selectors } from '../targets.ts';
 
-/** What a step can wait for: everything is ok, or a system accepts writes. */
+/** A condition that a step can wait for: the verdict is ok, or a system accepts writes. */
 export type Condition = 'ok' | `${Measured}.writable`;
 
 const maxSteps = 200;
@@ -27,7 +27,7 @@ function between(min: number, max: number, error = `must be a number from ${min}
 const durationPattern = /^(\d+(?:\.\d+)?)\s*(ms|s|m)$/;
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
 
-/** In milliseconds. */
+/** Returns a schema that parses a duration into ms. */
 function durationOf(error = 'must be a duration with a unit, such as 800ms, 25s or 2m') {
   return z.preprocess(normalise, z.string(error).regex(durationPattern, error)).transform((typed) => {
     const [, amount, unit = ''] = durationPattern.exec(typed) ?? [];
@@ -120,7 +120,7 @@ const stepKinds = {
 };
 const severalFaults = z.strictObject({ break: list(fault).describe('The faults to inject.'), ...breakOptions });
 
-/** Rejects a step of no kind or of several, and names a misspelt key if there is one. */
+/** Rejects a step that has no kind or several kinds, and names any misspelled key. */
 const invalidStep = z
   .strictObject(
     Object.fromEntries(

@@ -8,20 +8,20 @@ import { noteHealed } from './healed-log.ts';
 import { openJournal } from './journal.ts';
 import { isAlive, type Owner, sameOwner } from './owner.ts';
 
-/** What a dead-man is told on its command line. */
+/** The arguments that a watchdog receives on its command line. */
 export type DeadManOrder = { readonly project: string; readonly owner: Owner };
 
 const ready = 'ready\n';
 const startDeadlineMs = 10_000;
 
 /**
- * Starts the process that undoes this owner's entries when the owner cannot: 2 s after its death, or at an entry's deadline
- * while it hangs. It has a session of its own, so that neither Ctrl+C nor the end of the terminal reaches it, and ends by
- * itself once the entries it has seen are gone. Start it before the first entry is written; it covers all entries of this
- * owner until then.
+ * Starts the watchdog, a process that undoes the owner's journal entries 2 s after the owner dies, or at an entry's
+ * deadline if the owner hangs. It runs in its own session, so it survives Ctrl+C and a closed terminal, and exits once
+ * the entries it has seen are gone. Start it before writing the first entry; it covers all entries of this owner until
+ * it exits.
  *
- * `argv` runs `deadMan` in this program; the order comes as one more word of JSON.
- * @throws StackError `internal` when it does not run; then nothing may be broken
+ * `argv` must run `deadMan` in this program; `order` is appended as a JSON argument.
+ * @throws StackError `internal` if the watchdog does not start, in which case no fault may be injected
  */
 export async function startDeadMan(options: {
   readonly order: DeadManOrder;
@@ -64,7 +64,7 @@ type Means = Pick<HealOptions, 'connect' | 'mend'>;
 
 export type DeadManOptions = DeadManOrder & {
   readonly env: NodeJS.ProcessEnv;
-  /** Loads what undoing takes: called at once, since a program that is updated meanwhile could not load it any more. */
+  /** Loads the undo dependencies. Called at startup, because they may not load any more after a program update. */
   readonly means: () => Promise<Means>;
   readonly now?: () => number;
   readonly lookMs?: number;
@@ -73,27 +73,27 @@ export type DeadManOptions = DeadManOrder & {
 const graceMs = 2_000;
 const retryMs = 2_000;
 const maxRetryMs = 30_000;
-/** After an entry's deadline or its owner's death; then the journal is left to the next start. */
+/** How long to retry after an entry's deadline or its owner's death. The next paws-top start then takes over. */
 const giveUpMs = 600_000;
-/** As many looks without any entry: the owner thought better of it. */
+/** After this many polls without any entry, assume that the owner will not write one. */
 const mostEmptyLooks = 120;
 
-/** What the dead-man's process runs: waits, undoes where it must, and resolves when there is nothing left to wait for. */
+/** The watchdog's main loop: polls the journal, undoes entries when due, and resolves when none is left to wait for. */
 export async function deadMan(options: DeadManOptions): Promise<void> {
   const { env, project, owner, means, now = Date.now, lookMs = 1_000 } = options;
   const journal = openJournal({ env, project });
-  process.stdout.on('error', () => {}); // nobody reads any more: the owner died at once
+  process.stdout.on('error', () => {}); // EPIPE if the owner died immediately
   process.stdout.write(ready);
   let loaded = await means().catch(() => null);
   let seen = false;
   let failures = 0;
   let deadSince: number | null = null;
   for (let looks = 0; ; looks++) {
-    // In this order: what the dead have written is all there is.
+    // Check the owner before listing, so that the list is complete if the owner is dead.
     if (!(await isAlive(owner))) deadSince ??= performance.now();
     const listed = await journal.list().catch(() => null);
     if (listed === null) {
-      // As where there are too many open files just now.
+      // Possibly a transient error, such as too many open files.
       if (deadSince !== null && performance.now() - deadSince >= giveUpMs) return;
       await sleep(retryMs);
       continue;
@@ -109,7 +109,7 @@ export async function deadMan(options: DeadManOptions): Promise<void> {
       due.length > 0 && !(loaded !== null && (await undone(options, loaded, new Set(due.map(({ id }) => id)))));
     failures = failed ? failures + 1 : 0;
     if (failed && deadSince !== null && performance.now() - deadSince >= giveUpMs) return;
-    // Quick for the first minute, in which an engine may be restarting.
+    // Retry quickly during the first minute, in case the engine is restarting.
     if (failed) await sleep(failures * retryMs < 60_000 ? retryMs : maxRetryMs);
     else if (due.length === 0) await sleep(deadSince === null ? lookMs : graceMs);
   }
@@ -128,6 +128,6 @@ async function undone({ env, project, now = Date.now }: DeadManOptions, means: M
     }).finally(() => Promise.allSettled(told));
     return true;
   } catch {
-    return false; // the entry is still there, and so is the next look
+    return false; // the entry stays in the journal, and the next poll retries it
   }
 }

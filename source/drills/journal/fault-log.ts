@@ -8,17 +8,17 @@ import { readEntry } from './journal-entry.ts';
 import { listed } from './left-behind.ts';
 
 /**
- * An entry of the fault journal, and until when it held: null, it still does. Epoch ms. One that has nothing to undo holds as
- * long as who wrote it runs: killed, it leaves the entry to the next change.
+ * A fault journal entry and the time it ended (`goneAt`, epoch ms; null while active). An entry with nothing to undo
+ * also ends when its process exits, since a killed process leaves the file for the next change to remove.
  */
 export type Noted = { readonly entry: JournalEntry; goneAt: number | null };
 
-/** What is gone is remembered so long: events of what was mended come a moment later, ms. */
+/** How long ended entries are remembered, in ms, because the events of an undo arrive slightly later. */
 const rememberedMs = 60_000;
 
 /**
- * The fault journal of a project as somebody sees it who only looks: whichever process drills or changes the stack writes
- * down there what it is about to do. A look lists one small folder and reads each file once. `project`: empty: none is known.
+ * A read-only view of a project's fault journal, where every drill or action records what it is about to do. Each poll
+ * lists one small directory and reads only new files. `project` returns '' while the project is unknown.
  */
 export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now: () => number = Date.now) {
   const noted = new Map<string, Noted>();
@@ -26,7 +26,7 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
   let of = '';
 
   return {
-    /** Everything there, and what was until a minute ago, the oldest first. */
+    /** Returns the active entries and those that ended in the last minute, oldest first. */
     look(): readonly Noted[] {
       const name = project();
       if (name !== of) noted.clear();
@@ -37,7 +37,7 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
       for (const file of files) {
         if (noted.has(file)) continue;
         const entry = readEntry(textOf(join(folder, file)));
-        // Half written it is called otherwise; gone meanwhile, nothing is known of it.
+        // Partly written files have another name, so an unreadable file was probably just removed.
         if (typeof entry !== 'string') noted.set(file, { entry, goneAt: null });
       }
       for (const [file, one] of noted) {
@@ -65,6 +65,6 @@ function textOf(path: string): string {
   }
 }
 
-/** Who that is, for the timeline: `drill patroni-leader-kill`, `action change of profile to minimal`. */
+/** Names an entry's author for the timeline: `drill patroni-leader-kill`, `action change of profile to minimal`. */
 export const whoOf = ({ drill, what }: JournalEntry): string =>
   drill === 'action' ? `action ${what}` : `drill ${drill}`;

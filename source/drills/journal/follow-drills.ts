@@ -5,21 +5,21 @@ import type { DrillReport, DrillVerdict, JournalEntry } from '../../systems/kit/
 import { readReportsSince } from '../report/history.ts';
 import { type FaultLog, whoOf } from './fault-log.ts';
 
-/** How often the journal is looked at: a drill is told of within that, ms. */
+/** The journal polling interval, in ms. A new drill is reported within this time. */
 const lookEveryMs = 500;
-/** A report is written when everything has been put back, which the journal tells; the disk may be slow, ms. */
+/** How long to poll for a drill's report after its journal entry is gone, in ms. The disk may be slow. */
 const reportWithinMs = 20_000;
 
 /**
- * Tells the timeline of drills and changes that run on the stack, whichever process runs them: that they begin, what they
- * break where the engine does not tell, and what came of a drill. Of a change by this process nothing: who makes it tells.
+ * Emits timeline events for drills and actions of any process: their start, faults that the engine does not report, and
+ * drill results. Skips the actions of this process, which emit their own events.
  */
 export function followDrills(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string;
   readonly log: FaultLog;
   readonly tell: (event: Told) => void;
-  /** Whose member that is. */
+  /** Returns the system that a member belongs to. */
   readonly systemOf: (member: string) => System | null;
   readonly everyMs?: number;
 }): { close(): void } {
@@ -46,7 +46,7 @@ export function followDrills(options: {
 
   async function readReports(): Promise<void> {
     reading = true;
-    // Where nothing can be read there are none to tell.
+    // Treat a read error as no reports.
     const reports = await readReportsSince(env, project(), since).catch(() => []);
     reading = false;
     for (const report of reports) {
@@ -61,12 +61,12 @@ export function followDrills(options: {
   return { close: () => clearInterval(timer) };
 }
 
-/** Faults that the engine tells of by itself when they come about. */
+/** The faults for which the engine emits its own events. */
 export const engineTells: ReadonlySet<string> = new Set(['kill', 'stop', 'restart', 'pause']);
 
 const isOwn = ({ owner }: JournalEntry): boolean => owner.pid === process.pid;
 
-/** Whoever does something to the stack from then on is somebody else. How it went only they know who made the change. */
+/** Marks the end of an action, so later events are not attributed to it. Only its own process knows the result. */
 const changeOver = ({ what }: JournalEntry, at: number): Told => ({
   at,
   source: 'paws-top',
@@ -76,7 +76,7 @@ const changeOver = ({ what }: JournalEntry, at: number): Told => ({
   text: `${plain(what)} is over`,
 });
 
-/** What somebody is about to do, as the journal has it. */
+/** Returns the timeline events for a new journal entry. */
 function begun(entry: JournalEntry, systemOf: (member: string) => System | null): Told[] {
   const { drill, createdAt, undo } = entry;
   const what = plain(entry.what);
@@ -101,7 +101,7 @@ const moods: Readonly<Record<DrillVerdict, Told['level']>> = {
   'not-run': 'info',
 };
 
-/** `drill patroni-leader-kill passed: writable after 20.9 s, redundant after 31.2 s, 0 lost`. */
+/** Returns a drill's result event: `drill patroni-leader-kill passed: writable after 20.9 s, redundant after 31.2 s, 0 lost`. */
 export function outcomeOf({ drill, verdict, why, systems, apps = [], endedAt }: DrillReport): Told {
   const several = systems.length > 1;
   const figures = systems.map(({ system, phases, writes }) => {

@@ -9,12 +9,12 @@ import { isOnEngine, type Journal } from './journal.ts';
 import { withLock } from './lock.ts';
 import { isAlive } from './owner.ts';
 
-/** Undoes one thing; what it did in a sentence, or null where there was nothing to do. @throws StackError */
+/** Applies one undo step. Resolves with a description, or null if there was nothing to do. @throws StackError */
 export type Mend = (undo: Undo, entry: JournalEntry, engine: Engine) => Promise<string | null>;
 
 /**
- * `all`: what is left behind, and the faults of a drill that is running on this engine; not its ledgers, which would fake data loss.
- * `left-behind`: nobody will undo it any more, since its process is dead or its deadline has passed.
+ * `left-behind`: entries that their owner will no longer undo, because it is dead or the deadline has passed.
+ * `all`: those, plus the faults of a drill running on this engine, but not its ledgers, which would fake data loss.
  */
 export type Which = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
 
@@ -22,29 +22,28 @@ export type HealOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly journals: readonly Journal[];
   readonly which: Which;
-  /** Called for a host once at most, and only when there is something to undo there. */
+  /** Called at most once per host, and only if that host has something to undo. */
   readonly connect: (host: string | null) => Promise<Engine>;
   readonly mend: Mend;
   /** Epoch ms. */
   readonly now: () => number;
-  /** Each undo as soon as it is done: `patroni2 unpaused`. */
+  /** Called after each undo step with a message such as `patroni2 unpaused`. */
   readonly say: (sentence: string, entry: JournalEntry) => void;
-  /** Waits for nobody: what another is healing is said, and what may still come about is left to its dead-man. */
+  /** Do not wait: report entries that another process is healing, and leave pending faults to their watchdog. */
   readonly hurried?: boolean;
-  /** What was asked for got no answer: a fault may still come about, although its process lives. */
+  /** The injection request got no response, so a fault may still take effect even though its owner is alive. */
   readonly unanswered?: boolean;
-  /** Called once for an entry whose fault may still come about, and is waited for until then, epoch ms. */
+  /** Called once for each entry whose fault may still take effect. Healing waits for it until `until` (epoch ms). */
   readonly onWait?: (entry: JournalEntry, until: number) => void;
 };
 
-/** An undo takes seconds at most, so who waits longer waits for something that hangs. */
+/** An undo takes seconds at most, so a lock that is held for longer means that its holder hangs. */
 const lockWaitMs = { hurried: 2_000, else: 60_000 };
 
 /**
- * Undoes what is in the journals, the latest first; each undo even where another failed. An entry goes once all of its undos
- * are done. Safe to do twice, and in several processes at once: one waits for the other, then finds nothing.
- * Resolves with the number of entries that are done.
- * @throws StackError at the end, about everything that could not be undone: `no-engine` where it was that alone
+ * Undoes the journal entries, newest first, continuing after failures. Removes an entry once all its steps are done.
+ * Idempotent and safe in concurrent processes, which take turns by lock. Resolves with the number of entries removed.
+ * @throws StackError at the end, listing everything that could not be undone; `no-engine` if that was the only cause
  */
 export async function healJournals(options: HealOptions): Promise<number> {
   const { env, journals } = options;
@@ -61,10 +60,10 @@ export async function healJournals(options: HealOptions): Promise<number> {
   try {
     for (const journal of journals) {
       const { entries, unreadable } = await journal.list();
-      // Who undoes what is their own has nothing to do with others' files.
+      // A caller that undoes only its own entries ignores other unreadable files.
       if (typeof options.which !== 'function') for (const text of unreadable) failures.set(text, 'precondition');
       const stackOf = ({ engine }: JournalEntry): string => stackDir(env, journal.project, engine);
-      // One lock for each engine: one that does not answer must not hold up healing on another.
+      // Use one lock per engine, so that an unresponsive engine does not block healing on another.
       for (const stack of new Set((await chosen(entries, options)).map(stackOf))) {
         const isOfStack = (entry: JournalEntry): boolean => stackOf(entry) === stack;
         const work = async () => {
@@ -91,11 +90,11 @@ type One = HealOptions & {
   /** Epoch ms. */
   readonly begunAt: number;
   readonly engines: EngineRoom;
-  /** Collects an error, and returns its text. */
+  /** Records an error and returns its message. */
   readonly fail: (error: unknown, what: string | null) => string;
 };
 
-/** Under the lock: what another has undone meanwhile is no longer in the list. */
+/** Runs under the lock, and lists the journal again to skip entries that another process has undone meanwhile. */
 async function healOne(options: One): Promise<number> {
   const { journal, hurried = false, onWait } = options;
   const { entries } = await journal.list();
@@ -136,17 +135,17 @@ async function healEntry(entry: JournalEntry, options: One): Promise<'undone' | 
   return 'failed';
 }
 
-/** What is not the engine's doing is asked for request by request, and ends with the process that asks. */
+/** Only engine operations can outlive their process. Other faults are single requests that stop with the requester. */
 const mayStillCome = (undo: Undo): boolean => !isSettle(undo);
 
 const lookMs = 2_000;
 /**
- * How long after it was written down a fault may still come about, although the process that asked for it is dead: the
- * engine goes on with a stop for the container's grace (30 s for our Patroni), and a helper may be on its way.
+ * How long after being journaled a fault may still take effect, even if its owner is dead: the engine continues a stop
+ * for the container's grace period (30 s for the shipped Patroni), and a helper container may be starting.
  */
 const comingMs = { start: 35_000, other: 10_000 };
 
-/** Epoch ms. Where the engine gave no answer, it has had that from the asking on. */
+/** Returns until when a fault may take effect, in epoch ms. After an unanswered request, counts from the start of healing. */
 function comingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }: One): number {
   const lasts = undo.some(({ op }) => op === 'start') ? comingMs.start : comingMs.other;
   return (unanswered === true ? begunAt : createdAt) + lasts;
@@ -169,7 +168,7 @@ async function chosen(
   );
 }
 
-/** It mends nothing but what a drill has written itself. */
+/** True if the entry only cleans up a drill's own ledger writes. */
 export const isOfLedgers = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
 
 /** Whether its owner failed to undo it, missed its deadline or has exited; `now` is epoch ms. */
@@ -179,7 +178,7 @@ export async function isLeftBehind(entry: JournalEntry, now: number): Promise<bo
 
 type EngineRoom = { of(entry: JournalEntry): Promise<Engine>; close(): Promise<void> };
 
-/** Each engine once, failures too: waiting again for one that does not answer helps nobody. */
+/** Connects to each engine once. Failures are cached too, to avoid waiting again for an unresponsive engine. */
 function engineRoom(connect: HealOptions['connect']): EngineRoom {
   const open = new Map<string | null, Promise<Engine>>();
   const at = (host: string | null): Promise<Engine> => {
@@ -194,7 +193,7 @@ function engineRoom(connect: HealOptions['connect']): EngineRoom {
         return null;
       });
       if (found !== null && (engine === undefined || found.address === engine)) return found;
-      // The usual search finds another one than it did then, or none (DOCKER_HOST, the Docker context).
+      // Auto-detection now finds another engine or none (DOCKER_HOST, Docker context), so use the saved address.
       return at(engine as string);
     },
     async close() {

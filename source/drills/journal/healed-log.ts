@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path';
 import { stateDir } from '../../engine/state-dir.ts';
 import { healedName } from './left-behind.ts';
 
-/** What was undone while nobody watched, for the next start to tell. `at` is epoch ms. */
+/** A record of an undo by the watchdog, for the next start to report. `at` is epoch ms. */
 export type Healed = { readonly at: number; readonly project: string; readonly text: string };
 
-/** Nobody reads more; what comes later is dropped. */
+/** The log's size limit. Later records are dropped. */
 const mostBytes = 64 * 1024;
 
 const logOf = (env: NodeJS.ProcessEnv, project: string) => join(stateDir(env, project), healedName);
@@ -23,7 +23,7 @@ export async function noteHealed(env: NodeJS.ProcessEnv, healed: Healed): Promis
   await appendFile(path, `${JSON.stringify(healed)}\n`, { mode: 0o600 });
 }
 
-/** What was noted since the last call, which forgets it: of two callers at once only one is told. */
+/** Returns and deletes the logged records. Of two concurrent callers, only one gets them. */
 export async function takeHealed(env: NodeJS.ProcessEnv, project: string): Promise<readonly Healed[]> {
   const path = logOf(env, project);
   const mine = `${path}.${randomBytes(4).toString('hex')}`;
@@ -33,7 +33,7 @@ export async function takeHealed(env: NodeJS.ProcessEnv, project: string): Promi
     await rm(mine, { force: true });
     return text.split('\n').flatMap(toHealed);
   } catch {
-    return []; // nothing was noted, or another was told
+    return []; // there is no log, or another process took it
   }
 }
 
@@ -43,6 +43,6 @@ function toHealed(line: string): readonly Healed[] {
     const whole = typeof at === 'number' && typeof project === 'string' && typeof text === 'string';
     return whole ? [{ at, project, text }] : [];
   } catch {
-    return []; // the end of the file, or a line whose writer died
+    return []; // the empty last line, or a line truncated by a crash
   }
 }

@@ -1,8 +1,8 @@
 import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
 
 /**
- * Reads an entry of the journal; a string says why it is none. What is in it decides what is done to containers, so nothing
- * is taken that is not wholly understood.
+ * Parses a journal entry, or returns a string with the reason it is invalid. Validation is strict, because the content
+ * decides what is done to containers.
  */
 export function readEntry(text: string): JournalEntry | string {
   const value = parse(text);

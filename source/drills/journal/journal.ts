@@ -9,28 +9,28 @@ import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { readEntry } from './journal-entry.ts';
 import { listed } from './left-behind.ts';
 
-/** Faults that are active, or may be: one file each, on the disk before the fault comes about and until it is undone. */
+/** The faults that are or may be active. Each has one file, written before the injection and removed after the undo. */
 export type Journal = {
   readonly project: string;
-  /** On the disk when this resolves. */
+  /** The entry is synced to disk when this resolves. */
   write(entry: JournalEntry): Promise<void>;
-  /** Oldest first. What cannot be read is told and left alone. @throws StackError where the folder itself cannot be read */
+  /** Lists entries, oldest first. Unreadable files are reported and kept. @throws StackError if the directory is unreadable */
   list(): Promise<Listed>;
   /** Records why an entry could not be undone, unless it has been removed meanwhile. */
   noteFailure(entry: JournalEntry, failure: string): Promise<void>;
-  /** No error when it is gone; off the disk when this resolves. */
+  /** Succeeds if the entry is already gone. The removal is synced to disk when this resolves. */
   remove(id: string): Promise<void>;
 };
 
 export type Listed = {
   readonly entries: readonly JournalEntry[];
-  /** A sentence each, with the file's path. */
+  /** One message per unreadable file, including its path. */
   readonly unreadable: readonly string[];
 };
 
 const suffix = '.json';
 
-/** The journal of a project; nothing is made before the first entry. */
+/** Opens a project's journal. Nothing is created on disk before the first entry. */
 export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv; readonly project: string }): Journal {
   const folder = join(stateDir(env, project), 'faults');
   const pathOf = (id: string): string => {
@@ -49,7 +49,7 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     write: async (entry) => save({ ...defaults, ...origin(), ...entry }),
     noteFailure: async (entry, failure) => {
       if (entry.failure === failure || !existsSync(pathOf(entry.id))) return;
-      // The stored entry has the flags and the folder of the process that wrote it, which may not be this one.
+      // Keep the stored flags and directory, which belong to the process that wrote the entry.
       const stored = readEntry(await readFile(pathOf(entry.id), 'utf8'));
       await save({ ...(typeof stored === 'string' ? {} : stored), ...entry, failure });
     },
@@ -59,7 +59,7 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
       for (const name of await namesIn(folder)) {
         const path = join(folder, name);
         const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => error);
-        if (text instanceof Error && text.code === 'ENOENT') continue; // undone in this very moment
+        if (text instanceof Error && text.code === 'ENOENT') continue; // just undone by another process
         const found = text instanceof Error ? `it cannot be read (${text.message})` : readEntry(text);
         if (typeof found === 'string') unreadable.push(`${path}: ${found}`);
         else if (found.id !== basename(name, suffix) || found.project !== project) {
@@ -71,20 +71,20 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     },
     remove: async (id) => {
       await rm(pathOf(id), { force: true });
-      const entry = await open(folder, 'r').catch(() => null); // no folder: nothing was ever written
+      const entry = await open(folder, 'r').catch(() => null); // without a directory, nothing was ever written
       await entry?.sync().finally(() => entry.close());
     },
   };
 }
 
 /**
- * Whether an entry belongs to the stack on this engine, by default the one that this process was started for. Stacks of one name
- * share a journal, so that `heal` finds every fault without being given its engine.
+ * Whether an entry belongs to the stack on this engine (default: the engine this process was started for). Stacks with
+ * the same name share a journal, so that `heal` finds every fault without being given its engine.
  */
 export const isOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry, address?: string): boolean =>
   engine === undefined || isSameEngine(env, engine, address);
 
-/** Every project that has something in its journal, or has had. */
+/** Opens the journal of every project that has ever had an entry. */
 export function listAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
   const base = dirname(stateDir(env, 'any'));
   return listed(base)
@@ -95,7 +95,7 @@ export function listAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
 
 async function namesIn(folder: string): Promise<readonly string[]> {
   try {
-    // What is not yet, or never was, written whole is called otherwise.
+    // Partly written files have a different suffix.
     return (await readdir(folder)).filter((name) => name.endsWith(suffix)).sort();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];

@@ -2,13 +2,10 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stateDir } from '../../engine/state-dir.ts';
 
-/** Its name in a project's folder under the state directory. */
+/** The file name of the watchdog's undo log, in a project's state directory. */
 export const healedName = 'healed.log';
 
-/**
- * Whether any project has something in its fault journal, or was healed while nobody watched: the look at every start, so
- * it only lists folders.
- */
+/** Whether any project has journal entries or unreported watchdog undos. This runs at every start, so it only lists directories. */
 export function anythingLeft(env: NodeJS.ProcessEnv): boolean {
   const base = dirname(stateDir(env, 'any'));
   return listed(base).some((project) => hasEntries(env, project) || existsSync(join(base, project, healedName)));
@@ -20,11 +17,11 @@ export function hasEntries(env: NodeJS.ProcessEnv, project: string): boolean {
   return existsSync(folder) && listed(folder).some((name) => name.endsWith('.json'));
 }
 
-/** What is in a folder; nothing where there is none. */
+/** Lists a directory, or returns an empty list if it cannot be read. */
 export function listed(folder: string): readonly string[] {
   try {
     return readdirSync(folder);
   } catch {
-    return []; // nothing was ever kept there
+    return []; // the directory was never created
   }
 }

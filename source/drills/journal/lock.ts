@@ -7,18 +7,18 @@ import { isAlive, type Owner, thisProcess } from './owner.ts';
 
 export type Lock = { release(): Promise<void> };
 
-/** How long a taker outlasts others that only look, before it takes one of them for the holder. */
+/** How long a contender waits for competing claims to be withdrawn before it treats one of them as the holder. */
 const passingMs = 500;
 const lookMs = 25;
 let taken = 0;
 
 /**
- * A lock between processes that the death of its holder releases; also between two takers in one process. `folder` is made.
- * Returns who holds it where it cannot be had at once.
+ * Tries to take an inter-process lock, which is released if its holder dies. It also works within one process. Creates
+ * `folder`. Returns the holder if the lock is not immediately available.
  *
- * Every taker puts down a claim of its own, named by pid and start time, then looks: alone among the living, it has the
- * lock. Of two that came at once both see the other, and all but the first by name step back. Nobody ever takes over or
- * moves another's file, so no two takers of a dead holder's lock can undo each other; claims of the dead are only swept.
+ * Each contender creates a claim file named by pid and start time, then lists the directory. If its claim is the only
+ * live one, it has the lock. Simultaneous contenders see each other, and all but the first by name withdraw. Files are
+ * never moved or taken over, so contenders for a dead holder's lock cannot race; dead claims are just deleted.
  */
 export async function tryLock(folder: string): Promise<Lock | { readonly heldBy: Owner }> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -42,15 +42,15 @@ export async function tryLock(folder: string): Promise<Lock | { readonly heldBy:
   }
 }
 
-/** Who holds it now; null: nobody. */
+/** Returns the current holder, or null if the lock is free. */
 export async function holderOf(folder: string): Promise<Owner | null> {
   if (!existsSync(folder)) return null;
   return (await livingClaims(folder))[0]?.owner ?? null;
 }
 
 /**
- * Works while no other process holds the lock.
- * @throws StackError `precondition` when a living process holds it all that time
+ * Runs `work` while holding the lock.
+ * @throws StackError `precondition` if a live process holds the lock for all of `waitMs`
  */
 export async function withLock<T>(
   folder: string,
@@ -72,7 +72,7 @@ type Claim = { readonly name: string; readonly owner: Owner };
 
 const claimOf = ({ pid, startedAt }: Owner) => `${pid}_${encodeURIComponent(startedAt)}_${taken++}`;
 
-/** By name; those of the dead are removed on the way. */
+/** Returns the claims of live processes, sorted by name, and deletes those of dead processes. */
 async function livingClaims(folder: string): Promise<readonly Claim[]> {
   const living: Claim[] = [];
   for (const name of (await readdir(folder)).sort()) {

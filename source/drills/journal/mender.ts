@@ -3,7 +3,7 @@ import type { Access, Engine } from '../../engine/types.ts';
 import type { Mend } from './heal.ts';
 import { applyUndo } from './undo.ts';
 
-/** Undoes each kind of thing; the members are looked up, and their clients loaded, only where they are needed. */
+/** Creates the handler for every kind of undo step. Members are discovered, and their clients loaded, only when needed. */
 export function mender(survey: (project: string) => Promise<readonly Access[]>): Mend {
   return (undo, { project }, engine) =>
     applyUndo(undo, {
@@ -25,14 +25,14 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
         const settle = systemCalled(undo.op.replace('-settle', ''))?.settle;
         if (settle === undefined) throw new StackError('internal', `nobody here knows how to do ${undo.op}`);
         const done = await settle(undo as never, access);
-        // A member that was not found is gone only if every host answers.
+        // A missing member only counts as gone if every host responds.
         const members = undo.op === 'redis-settle' ? undo.priorities.map(({ member }) => member) : [];
         if (members.some((name) => !access.some(({ member }) => member.name === name))) await engine.hosts?.all();
         return done;
       },
       cleanLedger: async ({ system, run, name, database }) => {
         const access = await survey(project);
-        // Nothing is broken by it, and else every later command would tell of it.
+        // Leftover ledger data is harmless, and keeping the entry would make every later command report it.
         if (access.length === 0) return `${name} given up, since the stack is gone`;
         const { cleanLedger } = await import('../ledgers.ts');
         await cleanLedger(system, run, access, database);
@@ -41,7 +41,7 @@ export function mender(survey: (project: string) => Promise<readonly Access[]>):
     });
 }
 
-/** Whether neither containers nor volumes of a project remain. @throws StackError if a host does not answer */
+/** Whether a project has neither containers nor volumes left. @throws StackError if a host does not respond */
 async function isRemoved(engine: Engine, project: string): Promise<boolean> {
   if (engine.listed !== undefined) return false;
   const engines = (await engine.hosts?.all()) ?? [engine];

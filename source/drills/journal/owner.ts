@@ -4,23 +4,22 @@ import { StackError } from '../../base/errors.ts';
 import { isRunning } from '../../engine/is-running.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
-/** A process, told apart from a later one with the same pid. */
+/** Identifies a process. The start time distinguishes it from a later process with the same pid. */
 export type Owner = JournalEntry['owner'];
 
-/** This process. */
 export async function thisProcess(): Promise<Owner> {
   const owner = await ownerOf(process.pid);
   if (owner === null) throw new StackError('internal', 'when this process started cannot be found out');
   return owner;
 }
 
-/** The process with that pid; null: there is none that runs. */
+/** Returns the identity of the process with this pid, or null if none is running. */
 export async function ownerOf(pid: number): Promise<Owner | null> {
   const startedAt = await startOf(pid);
   return startedAt === null ? null : { pid, startedAt };
 }
 
-/** Whether that very process is still running; a zombie is not. If its start time cannot be read, any process with its pid counts. */
+/** Whether this exact process is running; a zombie is not. If its start time is unreadable, any process with its pid counts. */
 export async function isAlive({ pid, startedAt }: Owner): Promise<boolean> {
   try {
     return (await startOf(pid)) === startedAt;
@@ -32,7 +31,7 @@ export async function isAlive({ pid, startedAt }: Owner): Promise<boolean> {
 
 export const sameOwner = (a: Owner, b: Owner): boolean => a.pid === b.pid && a.startedAt === b.startedAt;
 
-/** When a process started, in words that only compare; null: it does not run. */
+/** Returns a process's start time as an opaque string for comparison, or null if it is not running. */
 async function startOf(pid: number): Promise<string | null> {
   if (process.platform === 'linux') return startByProc(pid);
   const { createRun } = await import('../../engine/run.ts');
@@ -48,15 +47,15 @@ async function startOf(pid: number): Promise<string | null> {
   return started === '' || state.startsWith('Z') ? null : started;
 }
 
-/** Clock ticks from the machine's start (proc_pid_stat(5): field 3 is the state, 22 the start), and which start that was. */
+/** Returns the boot id and the start time in clock ticks since boot (proc_pid_stat(5): field 3 is the state, 22 the start). */
 function startByProc(pid: number): string | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name, field 2, may itself have spaces and brackets in it.
+    // The command name (field 2) may contain spaces and parentheses.
     const [state = '', ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return state === 'Z' || state === 'X' ? null : `${bootId()}-${rest[18]}`;
   } catch (cause) {
-    // ESRCH: it exited during the read. Any other error, such as EMFILE, says nothing about the process.
+    // ESRCH means it exited during the read. Other errors, such as EMFILE, prove nothing about the process.
     const { code, path = '' } = cause as NodeJS.ErrnoException;
     if (code === 'ESRCH' || (code === 'ENOENT' && path.startsWith(`/proc/${pid}/`))) return null;
     throw new StackError('precondition', `cannot check whether process ${pid} is running`, { cause });

@@ -8,18 +8,19 @@ import type { Journal } from './journal.ts';
 import { mender } from './mender.ts';
 import { isAlive, ownerOf, thisProcess } from './owner.ts';
 
-/** The journal of one drill, and the process that stands by for it. */
+/** One drill's journal entries, guarded by a watchdog process. */
 export type Safety = {
-  /** On the disk when this resolves, and somebody else stands by to undo it. @throws StackError: then break nothing */
+  /** Journals a fault and ensures that the watchdog is running. @throws StackError, in which case do not inject the fault */
   readonly note: (what: string, undo: JournalEntry['undo'], forMs: number) => Promise<string>;
-  /** As `note`, for what the ledgers leave behind, which stays until `forget`. */
+  /** Like `note`, but for the ledgers' test data. The entry stays until `forget`. */
   readonly noteLedgers: (undo: JournalEntry['undo'], forMs: number) => Promise<string>;
   /**
-   * Undoes every fault noted so far, and tells each undo. False: somebody else had undone one already. `unanswered`: the
-   * engine did not say whether a fault came about, so it is waited for. @throws StackError where one could not be undone
+   * Undoes and logs every fault journaled so far. Returns false if another process had already undone one. With
+   * `unanswered` (the engine did not confirm an injection), waits for the fault first. @throws StackError if an undo
+   * fails
    */
   readonly heal: (how?: { readonly unanswered?: boolean }) => Promise<boolean>;
-  /** The ledgers' entry, once they are cleaned. */
+  /** Removes the ledgers' entry after they have been cleaned up. */
   readonly forget: (id: string) => Promise<void>;
 };
 
@@ -27,7 +28,7 @@ export async function standBy(options: {
   readonly plan: DrillPlan;
   readonly ground: Ground;
   readonly journal: Journal;
-  /** Runs the dead-man in this program. */
+  /** The command line that starts this program as the watchdog. */
   readonly deadManArgv: readonly string[];
   readonly run: string;
   readonly recorder: Recorder;
@@ -42,7 +43,7 @@ export async function standBy(options: {
   let written = 0;
   const faults = new Set<string>();
   let waits = false;
-  // The engine is the drill's, and goes on after the healing.
+  // The drill still needs the engine after healing, so `close` is a no-op.
   const engine: Engine = { ...ground.engine, close: () => {} };
 
   const nextId = () => `${run}-${++written}`;
@@ -61,7 +62,7 @@ export async function standBy(options: {
       undo,
       owner,
     });
-    // It may have been killed, as for want of memory.
+    // Restart the watchdog if it has died, for example from an OOM kill.
     if (deadMan === null || !(await isAlive(deadMan))) deadMan = await start();
     return id;
   }
@@ -69,12 +70,12 @@ export async function standBy(options: {
   return {
     note(what, undo, forMs) {
       const id = nextId();
-      faults.add(id); // also where it is only half written down
+      faults.add(id); // first, in case the write fails halfway
       return write(id, what, undo, forMs);
     },
     noteLedgers: (undo, forMs) => write(nextId(), 'rows and keys of the ledgers', undo, forMs),
     async heal({ unanswered = false } = {}) {
-      waits ||= unanswered; // also where it has to be tried again
+      waits ||= unanswered; // also applies to retries
       const { entries, unreadable } = await journal.list();
       const broken = [...faults].find((id) => unreadable.some((sentence) => sentence.includes(`${id}.json`)));
       if (broken !== undefined) throw new StackError('precondition', unreadable.join('; '));

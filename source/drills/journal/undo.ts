@@ -14,14 +14,14 @@ type Of<Op extends Undo['op']> = Extract<Undo, { op: Op }>;
 export type UndoGround = {
   readonly engine: Engine;
   readonly project: string;
-  /** What the containers' engine can't do; each says what it did, null when there was nothing to do. */
+  /** Undo steps that the engine cannot perform. Each returns a description, or null if there was nothing to do. */
   readonly settle: (undo: ActionUndo) => Promise<string | null>;
   readonly cleanLedger: (undo: Of<'clean-ledger'>) => Promise<string | null>;
 };
 
 /**
- * Puts one thing right. Resolves with a sentence of what was done, null when there was nothing to do: it is right
- * already, or the container is gone. Throws StackError when it could not be done now; it may be tried again.
+ * Applies one undo step. Resolves with a description, or null if the state was already correct or the container is
+ * gone. Throws StackError on failure; the step can be retried.
  */
 export async function applyUndo(undo: Undo, ground: UndoGround): Promise<string | null> {
   if (isSettle(undo)) return ground.settle(undo);
@@ -39,9 +39,9 @@ const stateOf = async (
   { engine }: UndoGround,
 ): Promise<ContainerState> => (await engine.inspect(container))?.container.state ?? 'missing';
 
-/** States in which a container waits to be started. The engine itself starts one that is restarting. */
+/** States in which a container needs to be started. The engine itself starts one that is restarting. */
 const stopped = new Set<ContainerState>(['created', 'exited', 'dead']);
-/** States that show that an undo has not taken effect. */
+/** For each undo operation, the states that show it has not taken effect. */
 const faultyStates: Partial<Record<Undo['op'], ReadonlySet<ContainerState>>> = {
   start: stopped,
   end: new Set(['running', 'paused']),
@@ -86,7 +86,7 @@ async function mend(
     case 'connect':
       return connectAll(control, undo);
     case 'clear-network': {
-      // Its namespace, and all that was in it, ended with it.
+      // The network namespace and its rules were destroyed when the container stopped.
       if (state !== 'running' && state !== 'paused') return null;
       const cleared = await clearNetwork(control, container, ground.project).catch(nothingWhenStopped);
       return cleared ? `${name}: network rules removed` : null;
@@ -94,7 +94,7 @@ async function mend(
   }
 }
 
-/** Somebody else may have done it, or removed the container, in the meantime. */
+/** Returns the description on success, or null if another process has stopped or removed the container meanwhile. */
 async function did(call: Promise<void>, sentence: string): Promise<string | null> {
   try {
     await call;
@@ -125,7 +125,7 @@ async function connectAll(control: Control, { container, name, networks }: Of<'c
       done.push(`back on ${network}${addresses === '' ? '' : ` with ${addresses}`}`);
     } catch (error) {
       if (!isNotFound(error)) throw error;
-      done.push(`not back on ${network}, which is gone`); // trying again would not bring it
+      done.push(`not back on ${network}, which is gone`); // a retry would not help
     }
   }
   return done.length === 0 ? null : `${name} ${done.join(', ')}`;
@@ -140,7 +140,7 @@ function isSame(one: NetworkSettings, other: NetworkSettings): boolean {
   );
 }
 
-/** The engine may have added names of its own. */
+/** Allows extra names, because the engine may add its own. */
 function hasAll(present: readonly string[], wanted: readonly string[]): boolean {
   return wanted.every((name) => present.includes(name));
 }

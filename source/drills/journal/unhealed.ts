@@ -3,7 +3,7 @@ import type { Unhealed } from '../../stack/snapshot.ts';
 import { isLeftBehind, isOfLedgers } from './heal.ts';
 import { isOnEngine, openJournal } from './journal.ts';
 
-/** The faults and changes of a stack that should have been undone by now. Leftover test writes break nothing and do not count. */
+/** Returns a stack's faults and changes that should have been undone by now. Ignores leftover test writes, which are harmless. */
 export async function readUnhealed(
   env: NodeJS.ProcessEnv,
   project: string,

@@ -1,22 +1,22 @@
 import type { FaultLog, Noted } from './fault-log.ts';
 import { whoOf } from './fault-log.ts';
 
-/** Events of a container that break it, and those that mend it. */
+/** The container events caused by a fault, and those caused by undoing one. */
 const breaks: ReadonlySet<string> = new Set(['kill', 'die', 'stop', 'oom', 'pause', 'restart', 'network-disconnect']);
 const mends: ReadonlySet<string> = new Set(['start', 'unpause', 'network-connect']);
 
-/** The clock of the engine may be a little behind ours, ms. */
+/** Tolerance for an engine clock that is slightly behind ours, in ms. */
 const aheadMs = 250;
-/** What is asked of a system shows within so long after who asked was done, ms. */
+/** The effect of a request to a system may appear up to this long after its journal entry ends, in ms. */
 const echoMs = 3_000;
 
 /**
- * Who has done that, by the fault journal: every drill and action writes there before it breaks anything, and takes its entry
- * out once that is mended. To a container: whoever has noted how to mend it. null: something that was asked of a system, by
- * whoever is at it now.
+ * Creates a function that attributes an event to a drill or action by the fault journal, where each keeps an entry from
+ * before its fault until the undo. A container event matches the entry with an undo step for that container. If
+ * `container` is null, the event came from a request to a system, and matches the latest active entry.
  */
 export function createWhoDid(log: FaultLog) {
-  /** Mended once: who starts it after that is somebody else. */
+  /** The containers already restored for each entry. A later start is not attributed to that entry. */
   const mended = new WeakMap<Noted, Set<string>>();
 
   return (container: { readonly id: string; readonly action: string } | null, at: number): string | null => {
@@ -29,7 +29,7 @@ export function createWhoDid(log: FaultLog) {
     if (!breaks.has(action) && !mends.has(action)) return null;
     const found = before.findLast((one) => {
       const { undo, drill } = one.entry;
-      // A change of profile notes no more than that it goes on.
+      // A profile change only journals that it is in progress, without undo steps.
       if (drill === 'action' && undo.length === 0) return one.goneAt === null || at <= one.goneAt;
       if (!undo.some((what) => 'container' in what && what.container === id)) return false;
       if (breaks.has(action)) return one.goneAt === null || at <= one.goneAt;

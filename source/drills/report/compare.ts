@@ -3,25 +3,25 @@ import { measuredSystems } from '../measured.ts';
 import { type Figure, figures } from '../repeat.ts';
 import { median, seconds } from '../words.ts';
 
-/** How the newest run of a drill stands against the earlier ones. */
+/** How one metric of a drill's newest run compares with the earlier runs. */
 export type Comparison = {
   readonly system: Measured;
   readonly figure: Extract<Figure, 'writableMs' | 'outageMs'>;
   readonly nowMs: number;
-  /** Median of the earlier runs in which it was measured; null: there are none. */
+  /** The median of the earlier runs that measured the metric. Null if there are none. */
   readonly beforeMs: number | null;
-  /** Less than that is chance. */
+  /** Differences up to this size are treated as noise. */
   readonly noiseMs: number;
   readonly change: 'faster' | 'slower' | 'same' | 'first';
-  /** `faster by 3.1 s (12 %)`, `about the same`, `nothing to compare with`. */
+  /** For example `faster by 3.1 s (12 %)`, `about the same` or `nothing to compare with`. */
   readonly words: string;
 };
 
 const compared = ['writableMs', 'outageMs'] as const;
 
 /**
- * The newest run against the median of the earlier ones, for each system. Reports oldest first. A difference counts when it
- * is larger than the runs differ among themselves, and than a quarter of a second and a twentieth of the time in any case.
+ * Compares each system's newest run with the median of the earlier runs. `reports` must be oldest first. A difference
+ * counts if it exceeds the variation between the earlier runs, and also both 250 ms and 5 % of the median.
  */
 export function compare(reports: readonly DrillReport[]): Comparison[] {
   const [newest, earlier] = [reports.at(-1), reports.slice(0, -1)];
@@ -42,7 +42,7 @@ export function compare(reports: readonly DrillReport[]): Comparison[] {
   );
 }
 
-/** Three times the median absolute deviation; of fewer than three runs, which say nothing of that, a tenth of the time. */
+/** Estimates noise as three times the median absolute deviation, or as 10 % of the median with fewer than three runs. */
 function noise(before: readonly number[], middle: number): number {
   const deviation = median(before.map((ms) => Math.abs(ms - middle))) ?? 0;
   const own = before.length < 3 ? middle * 0.1 : 3 * deviation;

@@ -11,14 +11,14 @@ import type {
 import { measuredSystems } from '../measured.ts';
 import { limit, seconds } from '../words.ts';
 
-/** Raises the target where a drill file allows more time: the fault then stays that long, and the drill does not fail sooner. */
+/** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
 export function withLongerTarget(expectation: Expectation, limits: Limits | undefined): Expectation {
-  // Such a target counts from the healing, while limits count from the fault.
+  // This target counts from the healing, while limits count from the fault.
   if (expectation.outage === 'until-healed') return expectation;
   return { ...expectation, targetMs: Math.max(expectation.targetMs, limits?.writableMs ?? limits?.outageMs ?? 0) };
 }
 
-/** Holds a report to the `expect` of a drill file. A broken limit fails the drill, and is listed with its system or application. */
+/** Checks a report against a drill file's `expect`. An exceeded limit fails the drill, and is listed under its system or app. */
 export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
   const broken = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
   if (broken.length === 0) return report;
@@ -38,14 +38,14 @@ export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): Dr
   };
 }
 
-/** The limits that a drill broke, in sentences. */
+/** Returns a message for each limit that the drill exceeded. */
 export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): readonly string[] => [
   ...report.systems.flatMap((result) => brokenBySystem(result, limits[result.system], report)),
   ...(report.apps ?? []).flatMap((app) => brokenByApp(app, limits.app, report)),
   ...(needsFigures(report) ? unmeasured(report, limits) : []),
 ];
 
-/** A missing figure breaks its limit, unless the drill is inconclusive anyway, as when it was stopped. */
+/** A missing measurement violates its limit, unless the drill is already inconclusive, for example because it was stopped. */
 const needsFigures = ({ verdict }: DrillReport): boolean => verdict !== 'inconclusive';
 
 const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem): readonly string[] => [
@@ -66,7 +66,7 @@ function brokenByApp(result: AppResult, limits: AppLimits | undefined, report: D
     ...(exceeds(result.outageMs, outageMs, isComplete)
       ? [`${result.app}: out for ${measured(result.outageMs)}, at most ${limit(outageMs)} were asked for`]
       : []),
-    // The share of a drill that was cut short is too high.
+    // A drill that was cut short overstates the failure rate.
     ...(isComplete && exceeds(failed, failedPercent, true)
       ? [`${result.app}: ${failed.toFixed(1)} % of its requests failed, at most ${failedPercent} % were asked for`]
       : []),

@@ -3,22 +3,22 @@ import { basename, join } from 'node:path';
 import { stackDir, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
-/** So many reports of a drill are kept. */
+/** The number of reports kept per drill. */
 const kept = 200;
 
-/** The drill's name may be a user's own, and so is no path. */
+/** Escapes a drill's name, which may be user-defined, so that it cannot act as a path. */
 const folderName = (drill: string): string => encodeURIComponent(drill).replace(/^\.+/, '_');
 
 /**
- * The stack's own directory of reports, then the one that version 0.1.0 shared between all engines. Its reports do not name their
- * engine, so they stay where they are and count for each.
+ * Returns the stack's own report directory, then the one that version 0.1.0 shared between all engines. Reports in the
+ * shared one do not name their engine, so they stay there and count for every engine.
  */
 const rootsOf = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
   join(stackDir(env, project), 'drills'),
   join(stateDir(env, project), 'drills'),
 ];
 
-/** Keeps a report under the state directory, the newest 200 of each drill. Returns its path. @throws when the disk refuses */
+/** Saves a report in the state directory, keeping the newest 200 per drill. Returns its path. @throws if the write fails */
 export async function keepReport(env: NodeJS.ProcessEnv, project: string, report: DrillReport): Promise<string> {
   const folder = join(rootsOf(env, project)[0], folderName(report.drill));
   const path = join(folder, fileOf(Date.parse(report.startedAt)));
@@ -28,10 +28,7 @@ export async function keepReport(env: NodeJS.ProcessEnv, project: string, report
   return path;
 }
 
-/**
- * The reports kept of a drill, oldest first, at most the newest `most`. A file that is none of ours is left out and noted in
- * a sentence.
- */
+/** Reads the newest reports of a drill, up to a limit, oldest first. Invalid files are skipped, with a message in `notes`. */
 export async function readHistory(
   env: NodeJS.ProcessEnv,
   project: string,
@@ -46,10 +43,10 @@ export async function readHistory(
   };
 }
 
-/** No drill takes longer. */
+/** An upper bound for the duration of a drill. */
 const longestMs = 3_600_000;
 
-/** The reports kept of all drills that ended after that moment, epoch ms, oldest first; what is none of ours is left out. */
+/** Reads the reports of all drills that ended at or after `since` (epoch ms), oldest first. Skips invalid files. */
 export async function readReportsSince(
   env: NodeJS.ProcessEnv,
   project: string,
@@ -69,7 +66,7 @@ async function foldersIn(base: string): Promise<readonly string[]> {
   return found.filter((entry) => entry.isDirectory()).map(({ name }) => join(base, name));
 }
 
-/** The reports in these directories, oldest first. */
+/** Returns the report paths in these directories, oldest first. */
 async function pathsIn(folders: readonly string[]): Promise<readonly string[]> {
   const paths = await Promise.all(
     folders.map(async (folder) => (await namesIn(folder)).map((name) => join(folder, name))),
@@ -79,7 +76,7 @@ async function pathsIn(folders: readonly string[]): Promise<readonly string[]> {
 
 const fileOf = (at: number): string => `${new Date(at).toISOString().replaceAll(':', '-')}.json`;
 
-/** The names begin with the time, so their order is that of the runs. */
+/** File names begin with a timestamp, so sorting them gives the order of the runs. */
 async function namesIn(folder: string): Promise<string[]> {
   try {
     return (await readdir(folder)).filter((name) => name.endsWith('.json')).sort();
@@ -89,7 +86,7 @@ async function namesIn(folder: string): Promise<string[]> {
   }
 }
 
-/** `drill`: whose it has to be; null: anybody's. */
+/** Returns the report, or a message if the file is invalid or belongs to another drill. A null `drill` accepts any. */
 async function readReport(path: string, drill: string | null): Promise<DrillReport | string> {
   try {
     const value: unknown = JSON.parse(await readFile(path, 'utf8'));
@@ -102,7 +99,7 @@ async function readReport(path: string, drill: string | null): Promise<DrillRepo
   }
 }
 
-/** Whether it has what those who compare and print rely on. */
+/** Whether the value has the fields that comparing and printing a report rely on. */
 export function isReport(value: unknown): value is DrillReport {
   if (!isRecord(value) || value.schema !== 1) return false;
   return (

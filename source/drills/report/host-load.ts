@@ -5,16 +5,16 @@ import type { HostLoad } from '../../systems/kit/drills/types.ts';
 import { seconds } from '../words.ts';
 
 const sampleMs = 500;
-/** Starting a container keeps every core busy for a moment, so load counts as the mean over this long. ms */
+/** Load is averaged over this many ms, because starting a container briefly keeps every core busy. */
 const windowMs = 5_000;
-/** From these values on, the host distorts a drill's times. */
+/** The thresholds at which host load distorts a drill's timings. */
 const overload = { eventLoopDelayMs: 500, cpuPressurePercent: 80, runnablePerCore: 4 } as const;
 
 export type LoadSample = {
   /** Monotonic ms. */
   readonly at: number;
   readonly runnablePerCore: number;
-  /** For how long some task has waited for a CPU since boot; null: the kernel does not report it. */
+  /** The total time since boot in which some task waited for a CPU. Null if the kernel does not report it. */
   readonly stalledMs: number | null;
 };
 
@@ -46,7 +46,7 @@ function sample(cores: number): LoadSample {
   };
 }
 
-/** Summarises samples by their busiest five seconds; a shorter drill is one window. */
+/** Summarizes the samples by their busiest five seconds. A shorter drill is a single window. */
 export function hostLoadOf(samples: readonly LoadSample[], eventLoopDelayMs: number): HostLoad {
   const full = samples.flatMap((first, index) => {
     const end = samples.findIndex(({ at }) => at - first.at >= windowMs);
@@ -77,7 +77,7 @@ function symptomsOf({ eventLoopDelayMs, cpuPressurePercent, runnablePerCore }: O
   ];
 }
 
-/** The note that every form of a report carries when the host was overloaded; otherwise empty. */
+/** Returns the overload warning that every report format includes. Empty if the host was not overloaded. */
 export function overloadNotes({ hostLoad }: { readonly hostLoad?: HostLoad }): readonly string[] {
   if (hostLoad?.overloaded !== true) return [];
   return [

@@ -2,10 +2,10 @@ import type { Lane, SystemResult } from '../../systems/kit/drills/types.ts';
 import { seconds, span } from '../words.ts';
 import { escaped } from './markup.ts';
 
-/** What is drawn, in ms from the injection. */
+/** The time range of a chart, in ms since the injection. */
 export type Scale = { readonly fromMs: number; readonly toMs: number };
 
-/** A scale that holds everything there is to draw of these systems, so that their charts stand under one another. */
+/** Returns one scale that fits the data of all these systems, so that their charts line up. */
 export function scaleOf(systems: readonly SystemResult[], healedMs: number | null): Scale {
   const laneEnd = ({ lane }: SystemResult) => lane.fromMs + lane.sliceMs * lane.acked.length;
   const ends = systems.flatMap((one) => [laneEnd(one), one.predicted.maxMs, ...Object.values(one.phases)]);
@@ -17,8 +17,8 @@ export function scaleOf(systems: readonly SystemResult[], healedMs: number | nul
 }
 
 /**
- * The recovery of one system, drawn: the writes as bars (acknowledged above the line; failed and indeterminate below), the
- * prediction as a band, and under them a row for each moment. Text is HTML beside the drawing, so that it keeps its size.
+ * Renders one system's recovery chart: writes as bars (acknowledged above the axis, failed and indeterminate below),
+ * the prediction as a band, and a row for each phase. Labels are HTML outside the SVG, so that they do not scale.
  */
 export function chart(result: SystemResult, scale: Scale, healedMs: number | null): string {
   const place = (ms: number) => percent(ms, scale);
@@ -47,7 +47,7 @@ ${rows.filter(Boolean).join('\n')}
 const inWords = ({ system, phases, outageMs, predicted }: SystemResult): string =>
   `${system}: writable after ${seconds(phases.writableMs)}, predicted ${span(predicted)}, outage ${seconds(outageMs)}`;
 
-/** More bars than that are no finer on a screen. */
+/** A screen cannot resolve more bars than this. */
 const mostBars = 480;
 
 function bars(lane: Lane, scale: Scale): string {
@@ -62,7 +62,7 @@ function bars(lane: Lane, scale: Scale): string {
   const x = (index: number) => ((lane.fromMs + index * group * lane.sliceMs - scale.fromMs) / length) * 1000;
   const wide = ((group * lane.sliceMs) / length) * 1000;
   const high = (count: number) => (count / tallest) * 46;
-  /** One path for all bars of a kind, neighbours of one height as one; `below` is what is drawn under them already. */
+  /** Draws all bars of one kind as one path, merging equal neighbors. `below` holds the counts they are stacked on. */
   const path = (name: string, counts: readonly number[], up: boolean, below: readonly number[] = []) => {
     const starts = counts.map((_, index) => (up ? 50 : 50 + high(below[index] ?? 0)));
     const same = (a: number, b: number) => counts[a] === counts[b] && starts[a] === starts[b];
@@ -78,7 +78,7 @@ function bars(lane: Lane, scale: Scale): string {
   return `<svg viewBox="0 0 1000 100" preserveAspectRatio="none" aria-hidden="true"><path class="line" d="M0 50H1000"/>${path('acked', acked, true)}${path('failed', failed, false)}${path('indeterminate', indeterminate, false, failed)}</svg>`;
 }
 
-/** Where the longest gap begins: it ends with the first lasting write, or is the longest stretch of the lane without one; else null. */
+/** Finds the outage start from the first surviving write, else from the longest run of empty slices. Null if neither fits. */
 function outageOf({ outageMs, phases, lane }: SystemResult): number | null {
   if (outageMs === null) return null;
   const begins = (phases.writableMs ?? Number.NaN) - outageMs;
@@ -107,7 +107,7 @@ function mark(name: string, ms: number | null, scale: Scale): string {
   return row(name, `${stem}${dot}${label(seconds(ms), ms, Math.min(0, ms), scale)}`);
 }
 
-/** Right of what it names, or left of it where there is no room. */
+/** Places a label to the right of its mark, or to the left if there is no room. */
 function label(text: string, endMs: number, startMs: number, scale: Scale): string {
   const share = (endMs - scale.fromMs) / (scale.toMs - scale.fromMs);
   return share > 0.84
@@ -118,7 +118,7 @@ function label(text: string, endMs: number, startMs: number, scale: Scale): stri
 const row = (name: string, inside: string): string =>
   `<div class="row ${name}"><b>${name}</b><div class="plot">${inside}</div></div>`;
 
-/** About six labelled ticks, at round numbers of seconds. */
+/** Renders about six labeled ticks, at round numbers of seconds. */
 function ticks(scale: Scale): string {
   const wanted = (scale.toMs - scale.fromMs) / 6;
   const step =

@@ -3,7 +3,7 @@ import type { SystemResult } from '../../systems/kit/drills/types.ts';
 import { limit, seconds, span } from '../words.ts';
 import { escaped } from './markup.ts';
 
-/** The figures of a system beside what was predicted and wanted, its writes by class, and what is missing. */
+/** Renders a system's measured, predicted and target times, its writes by outcome, and the list of lost writes. */
 export function figureTables(result: SystemResult): string {
   const { writes } = result;
   return `<div class="tables">

@@ -5,7 +5,7 @@ import { figureNames, figures, type Spread, summary } from '../repeat.ts';
 import { seconds, span } from '../words.ts';
 import { escaped } from './markup.ts';
 
-/** Minimum, median and maximum of each figure of each system, with a dot for every run. */
+/** Renders the minimum, median and maximum of each system's metrics, with a dot for every run. */
 export function spreads(reports: readonly DrillReport[]): string {
   return summary(reports)
     .systems.map((system) => {
@@ -44,7 +44,7 @@ function strip(
   return `<div class="plot">${predicted}<i class="range" style="left:${at(min)};width:${at(max - min)}"></i>${dots}<i class="middle" style="left:${at(median)}"></i></div>`;
 }
 
-/** One line for each run, which leads to it. */
+/** Renders a table with one row per run, linked to that run's section. */
 export function runsTable(reports: readonly DrillReport[], verdicts: Readonly<Record<DrillVerdict, string>>): string {
   const lines = reports.map((report, index) => {
     const figures = report.systems.map(

@@ -1,4 +1,4 @@
-/** The look of the page: light and dark as the reader has it, and light on paper. */
+/** The report's CSS. It follows the reader's light or dark preference, and always prints in light colors. */
 export const style = `
 :root { color-scheme: light dark;
   --paper: #fbfaf8; --card: #ffffff; --ink: #1f2429; --soft: #646c75; --rule: #e4e2dd; --fine: #f1efeb;

@@ -19,8 +19,8 @@ const verdicts: Readonly<Record<DrillVerdict, string>> = {
 };
 
 /**
- * Reports of drills as one HTML page that asks nobody for anything: no script, no font, no picture from elsewhere. Several
- * runs of one drill come with their minimum, median and maximum; different drills with a list.
+ * Renders drill reports as one self-contained HTML page, with no scripts, fonts or external images. Several runs of one
+ * drill get a min/median/max summary; different drills get a list.
  */
 export function html(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
   const [first] = reports;
@@ -81,10 +81,10 @@ ${reason(report)}${overloadNotes(report)
 <dl class="facts">${facts.map(([name, value]) => `<div><dt>${name}</dt><dd>${escaped(value)}</dd></div>`).join('')}</dl></header>`;
 }
 
-/** `2026-02-11 09:14:05.402 UTC`. */
+/** Formats an ISO time as `2026-02-11 09:14:05.402 UTC`. */
 const instant = (iso: string): string => iso.replace('T', ' ').replace('Z', ' UTC');
 
-/** A line for each application that was asked. */
+/** Renders a table with one row per health-checked application. */
 function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
   if (apps.length === 0) return '';
   const rows = apps.map((one) => {

@@ -10,7 +10,7 @@ import { escaped } from './markup.ts';
 type Case = {
   readonly name: string;
   readonly took: number | null;
-  /** As JUnit calls it; null: passed. */
+  /** The name of the JUnit result element; null means passed. */
   readonly outcome: 'failure' | 'error' | 'skipped' | null;
   readonly said: string;
   readonly out: readonly string[];
@@ -19,9 +19,9 @@ type Case = {
 const outcomes = { passed: null, failed: 'failure', inconclusive: 'error', 'not-run': 'skipped' } as const;
 
 /**
- * Reports of drills as JUnit XML, as Jenkins, GitLab and GitHub's actions read it: a suite for each drill, a case for each of
- * its systems, whose time is the one to the first lasting write, and one for the healing. Not run is skipped, inconclusive
- * is an error. Valid by Jenkins' junit-10.xsd.
+ * Formats drill reports as JUnit XML for Jenkins, GitLab and GitHub Actions (valid against Jenkins' junit-10.xsd). Each
+ * drill is a suite with one case for healing and one per system, timed to the first durable write. "Not run" maps to
+ * skipped, "inconclusive" to error.
  */
 export function junit(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
   const suites = reports.map((report, index) => {
@@ -109,7 +109,7 @@ function casesOf(report: DrillReport): Case[] {
       said: 'not everything that the drill broke is mended',
       out: [],
     });
-  // Whatever the verdict hangs on, it is never green as a whole when the drill was not.
+  // If the drill did not pass, at least one test case must show that, whatever caused the verdict.
   const outcome = outcomes[verdict];
   if (outcome !== null && !cases.some((one) => one.outcome === outcome))
     cases.push({ name: 'verdict', took: null, outcome, said: why, out: [] });

@@ -7,15 +7,15 @@ import { epochOf, type Recorder } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
 import { laneOf, outagesOf, tally } from './tally.ts';
 
-/** What was found out of one system. */
+/** The data that a drill collected for one system. */
 export type Found = {
   readonly ledger: Ledger;
-  /** What the final read gave; null: there was none. */
+  /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
   readonly durability: string;
-  /** By when writes must have stopped where the drill stops them, ms from the injection. */
+  /** For drills that should stop writes: the time by which they must have stopped, in ms after the injection. */
   readonly stopsByMs: number;
-  /** It could hold no more. */
+  /** True if the ledger reached its maximum number of write attempts. */
   readonly full: boolean;
 };
 
@@ -24,7 +24,6 @@ export type Outcome = {
   readonly stack: string;
   readonly recorder: Recorder;
   readonly found: readonly Found[];
-  /** The applications that were probed. */
   readonly probes?: readonly AppProbe[];
   readonly before: Seen;
   readonly after: Seen | null;
@@ -32,17 +31,17 @@ export type Outcome = {
   /** When writing ended; monotonic ms. */
   readonly writtenUntil: number;
   readonly healed: boolean;
-  /** When healing began; monotonic ms. null: there was nothing to mend. */
+  /** When healing began, in monotonic ms; null if there was nothing to undo. */
   readonly healingAt: number | null;
   readonly stopped: boolean;
-  /** Somebody else undid it before its time. */
+  /** True if something outside the drill undid the fault early. */
   readonly meddled: boolean;
 };
 
 const sliceMs = 100;
 const mostLost = 100;
 
-/** The report of a drill whose faults were injected. Pure but for the clock. */
+/** Builds the report of a drill whose faults were injected. Pure, except that it reads the clock. */
 export function reportOf(outcome: Outcome): DrillReport {
   const { recorder, found, healed, healingAt, stopped, meddled, writtenUntil, perSecond, probes = [] } = outcome;
   const injectedAt = recorder.injectedAt() ?? performance.now();
@@ -82,7 +81,7 @@ export function reportOf(outcome: Outcome): DrillReport {
   );
 }
 
-/** The report of a drill that broke nothing. `missing`: why, in sentences. */
+/** Builds the report of a drill that injected no fault. `missing` lists the reasons as sentences. */
 export function notRun(plan: DrillPlan, stack: string, recorder: Recorder, missing: readonly string[]): DrillReport {
   const nothing = { stopped: false, meddled: false, healed: true, healingMs: null, systems: [] };
   const { verdict, why } = judge({ ...nothing, missing });
@@ -90,7 +89,7 @@ export function notRun(plan: DrillPlan, stack: string, recorder: Recorder, missi
   return { ...headOf({ plan, stack, recorder }), injectedAt: null, healed: true, systems: [], timeline, verdict, why };
 }
 
-/** The report of a drill that ended in the middle: one that broke nothing was not run, any other is not known to have passed. */
+/** Builds the report of an aborted drill: not run if nothing was injected, else inconclusive, or failed if not healed. */
 export function brokenOff(
   plan: DrillPlan,
   stack: string,

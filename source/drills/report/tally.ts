@@ -2,21 +2,21 @@ import type { Attempt, Counts, Lane } from '../../systems/kit/drills/types.ts';
 
 type History = {
   readonly attempts: readonly Attempt[];
-  /** What the final read found; null: there was none. */
+  /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
-  /** null: nothing was injected, so the whole time counts. */
+  /** null if no fault was injected; the whole period is then evaluated. */
   readonly injectedAt: number | null;
   /** When writing began and ended. */
   readonly from: number;
   readonly to: number;
   readonly perSecond?: number;
-  /** Writes stop and go on all the time: they are back with the first one that lasts, and how it went is in the outage. */
+  /** The fault is intermittent: recovery is the first durable write, and later gaps count only toward the outage. */
   readonly fitful?: boolean;
 };
 
 export type Tally = {
   readonly outageMs: number | null;
-  /** Monotonic; null: writes did not come back, or nobody knows. */
+  /** When writes recovered, in monotonic ms; null if they did not recover or the time is unknown. */
   readonly writableAt: number | null;
   readonly writes: Counts & {
     readonly lost: number | null;
@@ -31,10 +31,10 @@ export type Tally = {
 type Ack = { readonly id: string; readonly member: string; readonly at: number };
 
 /**
- * What a history of attempts and a final read prove. An acknowledged write that the read lacks is lost, and its
- * acknowledgement was no availability: two masters at once are loss. Unexpected is what was read though nobody attempted
- * it, or though it had failed for sure. Without a read these are null, and so is the outage; writable is then whoever
- * acknowledged, lasting or not.
+ * Computes downtime and data loss from the write attempts and the final read. An acknowledged write missing from the
+ * read is lost and does not count as availability, so split brain shows up as data loss. A write is unexpected if it
+ * was read but was never attempted or definitely failed. Without a final read, these counts and the outage are null,
+ * and any acknowledgement counts as writable, durable or not.
  */
 export function tally({ attempts, read, injectedAt, from, to, perSecond = 20, fitful = false }: History): Tally {
   const acks = acksOf(attempts);
@@ -62,14 +62,14 @@ export function tally({ attempts, read, injectedAt, from, to, perSecond = 20, fi
   };
 }
 
-/** A gap between acknowledgements up to this long is no outage. */
+/** The longest gap between acknowledgements that does not count as an outage. */
 const excusedMs = (perSecond: number): number => Math.max(250, 5 * (1000 / perSecond));
 
-/** Every interval in which no write was acknowledged, until `to`, when writing ended. */
+/** Returns the intervals in which no write was acknowledged, up to `to` (the end of writing). */
 export const outagesOf = (attempts: readonly Attempt[], to: number, perSecond: number): readonly Gap[] =>
   gapsBetween(acksOf(attempts), to).filter((gap) => length(gap) > excusedMs(perSecond));
 
-/** How attempts ended; what is still under way counts as indeterminate. */
+/** Counts attempts by outcome. Attempts still in flight count as indeterminate. */
 function countAttempts(attempts: readonly Attempt[]): Counts {
   const count = (wanted: (attempt: Attempt) => boolean) => attempts.filter(wanted).length;
   return {
@@ -82,7 +82,7 @@ function countAttempts(attempts: readonly Attempt[]): Counts {
 
 const isOpen = ({ outcome }: Attempt): boolean => outcome === null || outcome === 'indeterminate';
 
-/** What had ended before the injection went to the primary, not to the old one. */
+/** Excludes attempts that ended before the injection: their target was still the current primary. */
 const isAfter = ({ endedAt }: Attempt, injectedAt: number | null): boolean =>
   endedAt === null || injectedAt === null || endedAt >= injectedAt;
 
@@ -99,7 +99,7 @@ function unexpectedIn(read: ReadonlySet<string>, attempts: readonly Attempt[]): 
   return [...read].filter((id) => !possible.has(id)).length;
 }
 
-/** `open`: it ends because writing ended. */
+/** `open` is true if the gap lasted until writing ended. */
 type Gap = { readonly start: number; readonly end: number; readonly open: boolean };
 const length = ({ start, end }: Gap): number => end - start;
 
@@ -116,9 +116,9 @@ function writableAt(acks: readonly Ack[], stopped: Gap | null, since: number): n
 }
 
 /**
- * From the first acknowledgement of a later member to the last one of an earlier member that the later one follows again.
- * A primary that hands over and is handed back to later is never in between. Where several members took writes before the
- * injection, as with etcd, there are no primaries.
+ * Returns the longest split brain: from a new primary's first acknowledgement to the old primary's last one that is
+ * followed by another from the new primary. A switchover and later switchback therefore does not count. Returns 0 if
+ * several members accepted writes before the injection (as in etcd), because such a system has no primary.
  */
 function sideBySideMs(acks: readonly Ack[], injectedAt: number | null): number {
   const before = new Set(acks.filter(({ at }) => injectedAt === null || at < injectedAt).map(({ member }) => member));
@@ -137,15 +137,15 @@ function sideBySideMs(acks: readonly Ack[], injectedAt: number | null): number {
 
 type LaneOptions = {
   readonly from: number;
-  /** Slices until here, though nothing may have happened any more. */
+  /** Pads the lane with empty slices up to this time. */
   readonly to?: number;
   readonly sliceMs: number;
   readonly injectedAt: number;
 };
 
 /**
- * Attempts per slice, as an application would have met them: an acknowledgement where it came, the others where they were
- * sent. What still goes to the old primary once another member acknowledges is left out: it says nothing of availability.
+ * Counts attempts per time slice as an application would see them: acknowledged writes by arrival time, others by send
+ * time. Writes to the old primary are ignored once another member acknowledges, as they no longer reflect availability.
  */
 export function laneOf(attempts: readonly Attempt[], { from, to = from, sliceMs, injectedAt }: LaneOptions): Lane {
   const lane = { acked: [] as number[], failed: [] as number[], indeterminate: [] as number[] };

@@ -11,51 +11,51 @@ import type { Machine } from '../setup/setup-machine.ts';
 import { aptInstall } from '../setup/setup-plan.ts';
 
 const debianImage = 'debian:trixie-slim';
-/** A name of our own: what mmdebstrap makes is not Debian's image. */
+/** Uses its own name because the image built by mmdebstrap is not the official Debian image. */
 const ownImage = 'paws-top/base:trixie';
-/** Where the image can be made, a slow registry costs more than that; elsewhere it is the only way. */
+/** If the image can be built locally, building beats waiting for a slow registry. Otherwise pulling is the only option. */
 const pullDeadlineMs = { makeable: 20_000, else: 300_000 };
 const treePrefix = 'base-image-';
 
 export type BaseImageOptions = {
-  /** PAWS_BASE_IMAGE as the user has it; undefined: not set. */
+  /** The value of PAWS_BASE_IMAGE; undefined if it is not set. */
   readonly wanted: string | undefined;
   readonly cli: Run;
   readonly run: Run;
   readonly machine: Machine;
-  /** Where the file tree is made; needs about 500 MB for a minute. */
+  /** The folder in which the root filesystem is built; needs about 500 MB for a minute. */
   readonly workFolder: string;
   readonly say: (line: string) => void;
-  /** What the program that works is at, over and over. */
+  /** Called repeatedly with the current step of the running subprocess. */
   readonly onDetail?: ((text: string) => void) | undefined;
-  /** One that has been begun already, and is ended by who began it. */
+  /** A root filesystem build that is already running. The caller that started it must end it. */
   readonly tree?: BaseTree | null;
   readonly signal?: AbortSignal | undefined;
 };
 
-/** What images are built from, as far as it makes a difference: Debian's image and our own are the same Debian, ''. */
+/** Identifies the base image for comparisons. The official and the locally built Debian image are equivalent: both give ''. */
 export function baseKind(wanted: string | undefined): string {
   return wanted === undefined || wanted === debianImage || wanted === ownImage ? '' : wanted;
 }
 
-/** What is installed to make a base image. */
+/** The apt packages needed to build a base image. */
 export const baseImagePackages = ['mmdebstrap', 'debian-archive-keyring'] as const;
 
-/** Debian as a file tree, packed. It needs no engine, so it can be begun before there is one. */
+/** A Debian root filesystem being built as a tar archive. The build can start before an engine is available. */
 export type BaseTree = {
   /** The archive's path. */
   readonly archive: Promise<string>;
-  /** Stops what still runs and removes the files. */
+  /** Stops the build if it is still running and removes its files. */
   end(): Promise<void>;
 };
 
-/** Begins to make the tree; mmdebstrap is there. */
+/** Starts building the root filesystem. Requires mmdebstrap to be installed. */
 export function beginTree(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tree'>): BaseTree {
   const ended = new AbortController();
   const signal = AbortSignal.any([ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);
   const folder = newFolder(options);
   const archive = folder.then((path) => bootstrap({ ...options, signal }, path));
-  archive.catch(() => {}); // told to who waits for it
+  archive.catch(() => {}); // the error still reaches callers that await `archive`
   return {
     archive,
     async end() {
@@ -68,9 +68,10 @@ export function beginTree(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tr
 }
 
 /**
- * The name of the image that all others are built from: the wanted one, Debian's if it is here or can be pulled, else one
- * that mmdebstrap makes from this machine's Debian mirror. Where that has begun already, whichever comes first. Throws
- * `precondition` with what to do where that cannot be.
+ * Returns the name of the base image for all other images: the configured one, else Debian's if present or pullable,
+ * else one built by mmdebstrap from this machine's Debian mirror. If a build is already running, the first to finish
+ * wins.
+ * @throws StackError `precondition` with instructions if no image can be obtained
  */
 export async function ensureBaseImage(options: BaseImageOptions): Promise<string> {
   const { wanted, cli, run, say, signal } = options;
@@ -98,7 +99,7 @@ export async function ensureBaseImage(options: BaseImageOptions): Promise<string
   return ownImage;
 }
 
-/** Why Debian's image is not here; null: it is. Nobody waits for it once there is a tree. */
+/** Pulls the Debian image; returns null on success, else the reason. Gives up once the local build has finished. */
 async function pull({ cli, say, signal, tree }: BaseImageOptions, timeoutMs: number): Promise<string | null> {
   const ended = new AbortController();
   say(`pulling ${debianImage}`);
@@ -112,7 +113,7 @@ async function pull({ cli, say, signal, tree }: BaseImageOptions, timeoutMs: num
   );
   const pulled = await Promise.race([pulling, ...(made === undefined ? [] : [made])]);
   if (pulled === null) {
-    pulling.catch(() => {}); // stopped on purpose
+    pulling.catch(() => {}); // aborted on purpose
     ended.abort();
     return 'slower than making one';
   }
@@ -126,7 +127,7 @@ async function newFolder({ run, workFolder }: Pick<BaseImageOptions, 'run' | 'wo
   return mkdtemp(join(workFolder, `${treePrefix}${process.pid}-`));
 }
 
-/** Makes the tree and packs it. Returns the archive's path. */
+/** Builds the root filesystem with mmdebstrap and returns the path of the archive. */
 async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tree'>, folder: string): Promise<string> {
   const { run, machine, say, onDetail, signal } = options;
   const archive = join(folder, 'tree.tar');
@@ -139,7 +140,7 @@ async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tre
     const at = /^I: (.+?)\.*$/.exec(line)?.[1];
     if (at !== undefined) onDetail?.(at);
   };
-  // The engine makes /dev anew for each container.
+  // The engine creates /dev for each container.
   const made = ['mmdebstrap', '--variant=minbase', '--skip=output/dev', ...settings, 'trixie', archive];
   await must(run, [...made, ...(mirror === null ? [] : [mirror])], { signal, onLine, env: { TMPDIR: folder } });
   return archive;
@@ -150,9 +151,9 @@ async function importTree({ cli, say, signal }: BaseImageOptions, archive: strin
   await must(cli, ['import', archive, ownImage], { signal });
 }
 
-/** As Debian's own image has it: what is lost with the machine is made again, so dpkg need not wait for the disk, file by file. */
+/** As in Debian's official image, dpkg skips the fsync per file: after a crash the image is simply rebuilt. */
 const dpkgSettings = ['force-unsafe-io'];
-/** What nobody reads in a container. */
+/** Documentation and locales, which a container does not need. */
 const unneeded = ['/usr/share/doc/*', '/usr/share/man/*', '/usr/share/info/*', '/usr/share/locale/*'];
 
 async function installMmdebstrap(options: BaseImageOptions): Promise<void> {
@@ -160,17 +161,17 @@ async function installMmdebstrap(options: BaseImageOptions): Promise<void> {
   for (const action of aptInstall(baseImagePackages)) await act(options, action, 'rejected');
 }
 
-/** A tree of a run that was interrupted: whoever makes one has his pid in its name. */
+/** Detects a build folder left by an interrupted run. The folder name contains the PID of its creator. */
 const isLeft = (name: string): boolean =>
   name.startsWith(treePrefix) && !isRunning(Number.parseInt(name.slice(treePrefix.length), 10));
 
-/** One that is killed leaves /proc, /sys and devices mounted in its tree: never delete through them. */
+/** A killed mmdebstrap leaves /proc, /sys and /dev mounted in its folder; never delete through these mounts. */
 async function removeTree(run: Run, folder: string): Promise<void> {
-  if (!existsSync(folder)) return; // it was ended before
+  if (!existsSync(folder)) return; // already removed
   const trees = (await readdir(folder)).filter((name) => name.startsWith('mmdebstrap.'));
   const mounts = trees.flatMap((tree) => ['proc', 'sys', 'dev'].map((name) => join(folder, tree, name)));
   for (const mount of mounts) await run(['umount', '--recursive', mount]);
-  await run(['rm', '--recursive', '--force', '--one-file-system', folder]); // what is left, the next run removes
+  await run(['rm', '--recursive', '--force', '--one-file-system', folder]); // the next run removes any leftovers
 }
 
 async function must(run: Run, argv: readonly string[], options: RunOptions): Promise<void> {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 
-/** The shipped `compose/`: beside `dist/` in the package, beside `source/` in a clone. */
+/** Finds the shipped `compose/` folder: next to `dist/` in the package, next to `source/` in a clone. */
 export function composeDir(from: string = import.meta.dirname): string {
   for (let folder = from, levels = 0; levels < 4; levels++, folder = dirname(folder)) {
     const candidate = join(folder, 'compose');

@@ -3,8 +3,8 @@ import { lastLines } from '../run.ts';
 import type { Compose } from './compose.ts';
 
 /**
- * Containers that the next `up` would make anew, of these services, by what Compose says it would do. Its `config --hash` differs
- * from what it compares for a service with `env_file` or another's network. @throws StackError `rejected`
+ * Returns the containers of these services that the next `up` would recreate, using a Compose dry run. `config --hash`
+ * is unreliable for services with `env_file` or another service's network. @throws StackError `rejected`
  */
 export async function wouldRecreate(compose: Compose, services: readonly string[]): Promise<readonly string[]> {
   if (services.length === 0) return [];
@@ -12,10 +12,10 @@ export async function wouldRecreate(compose: Compose, services: readonly string[
   return steps.flatMap(({ container, step }) => (step === 'Recreate' ? [container] : []));
 }
 
-/** Whether Compose would also start or make anew others than this container, as those that it depends on. */
+/** Whether the command would also start or recreate other containers, such as this container's dependencies. */
 export async function touchesOthers(compose: Compose, words: readonly string[], container: string): Promise<boolean> {
   const steps = await foreseen(compose, words);
-  // While it is made anew it has a name that ends with its own.
+  // While a container is being recreated, it has a temporary name that ends with its real name.
   return steps.some(
     (each) => ['Recreate', 'Creating', 'Starting'].includes(each.step) && !each.container.endsWith(container),
   );

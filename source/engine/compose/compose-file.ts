@@ -5,14 +5,14 @@ export type PublishedPort = {
   readonly hostIp: string;
   readonly hostPort: number;
   readonly port: number;
-  /** The variable that moves it, where the file names one. */
+  /** The variable that sets the host port, if the file uses one. */
   readonly variable: string | null;
 };
 
-/** What is read of a service: as the file says, variables filled in. `environment` may hold secrets. */
+/** A service as defined in the compose file, with variables interpolated. `environment` may contain secrets. */
 export type ComposeService = {
   readonly name: string;
-  /** Empty: in every profile. */
+  /** Empty if the service runs in every profile. */
   readonly profiles: readonly string[];
   readonly image: string | null;
   /** Entrypoint and command as one argv. */
@@ -21,13 +21,13 @@ export type ComposeService = {
   readonly labels: Readonly<Record<string, string>>;
   readonly ports: readonly PublishedPort[];
   readonly memoryLimitBytes: number | null;
-  /** Target stage of its build; '' for the last stage; null when it is not built here. */
+  /** The build's target stage; '' for the last stage; null if the service has no build section. */
   readonly buildTarget: string | null;
-  /** Keys of the named volumes that it mounts, each with where; not the folders of the machine. */
+  /** The named volumes that the service mounts, with their mount paths. Bind mounts are excluded. */
   readonly volumes: readonly { readonly name: string; readonly target: string }[];
-  /** What it calls itself, and others may call it: hostname, container's name, static addresses. */
+  /** Other names for the service: its hostname, container name and static IP addresses. */
   readonly aliases: readonly string[];
-  /** Environment keys that are nothing but one required variable: key → variable. */
+  /** Maps each environment key whose value is exactly one required variable to that variable's name. */
   readonly required: Readonly<Record<string, string>>;
 };
 
@@ -35,14 +35,11 @@ export type ComposeFile = {
   readonly name: string | null;
   readonly services: readonly ComposeService[];
   readonly subnets: readonly { readonly cidr: string; readonly variable: string | null }[];
-  /** All variables that must be given (`${X:?…}`), in the order of the file. */
+  /** All required variables (`${X:?…}`), in file order. */
   readonly requiredVariables: readonly string[];
 };
 
-/**
- * Reads a compose file (compose-spec, the parts that matter here), with others merged into it, in their order. null when it
- * is none.
- */
+/** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is not one. */
 export function parseComposeFile(
   text: string,
   variables: Variables,
@@ -67,11 +64,11 @@ export function parseComposeFile(
   };
 }
 
-/** Whether a file says what only Compose follows: parts in other files, and what it takes back of files before it. */
+/** Whether the file uses features that only Compose itself can resolve: include, extends, !reset or !override. */
 export const isForCompose = (text: string): boolean =>
   /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
 
-/** The profiles that the file knows, in the order of the file. */
+/** Returns the profiles that the file defines, in file order. */
 export function profilesOf(file: ComposeFile): string[] {
   return [...new Set(file.services.flatMap((service) => service.profiles))];
 }
@@ -80,7 +77,7 @@ export function profilesOf(file: ComposeFile): string[] {
 export const servicesOf = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
   servicesOfAll(file, profile === null ? [] : [profile]);
 
-/** The services that start with these profiles; `*` is all of them. */
+/** Returns the services that these profiles start; `*` selects all profiles. */
 export const servicesOfAll = ({ services }: ComposeFile, active: readonly string[]): readonly ComposeService[] =>
   services.filter(
     ({ profiles }) => profiles.length === 0 || active.includes('*') || profiles.some((each) => active.includes(each)),
@@ -117,7 +114,7 @@ function serviceOf(name: string, body: Record<string, unknown>, variables: Varia
   };
 }
 
-/** Short (`127.0.0.1:6379:6379/tcp`) and long form. Ranges and ports that the engine chooses are left out. */
+/** Parses the short (`127.0.0.1:6379:6379/tcp`) or long port syntax. Skips ranges and engine-assigned ports. */
 function portOf(port: unknown, variables: Variables): PublishedPort[] {
   const long = isRecord(port);
   const published = long ? String(port.published ?? '') : splitPort(String(port)).published;
@@ -130,19 +127,19 @@ function portOf(port: unknown, variables: Variables): PublishedPort[] {
   return [{ hostIp: interpolate(hostIp, variables), hostPort, port: inner, variable: onlyVariable(published) }];
 }
 
-/** Splits at the colons that do not stand inside `${…}` or `[…]`. */
+/** Splits at the colons outside `${…}` and `[…]`. */
 function splitPort(text: string): { hostIp: string; published: string; target: string } {
   const parts = text.match(/(?:\$\{[^}]*\}|\[[^\]]*\]|[^:])+/g) ?? [];
   const target = parts.at(-1) ?? '';
   return { hostIp: parts.slice(0, -2).join(':'), published: parts.length > 1 ? (parts.at(-2) ?? '') : '', target };
 }
 
-/** Short (`data:/var/lib:ro`) and long form. */
+/** Parses the short (`data:/var/lib:ro`) or long volume syntax. */
 function volumeOf(volume: unknown, text: (value: unknown) => string): { name: string; target: string }[] {
   const long = isRecord(volume);
   if (long && volume.type !== 'volume') return [];
   const [name = '', target = ''] = long ? [text(volume.source), text(volume.target)] : text(volume).split(':');
-  // A path is a folder; a target alone is a volume without a name.
+  // Skip bind mounts (the source is a path) and anonymous volumes (only a target).
   return /^[\w][\w.-]*$/.test(name) && target !== '' ? [{ name, target }] : [];
 }
 
@@ -165,14 +162,14 @@ function deployLimit(body: Record<string, unknown>): unknown {
   return isRecord(limits) ? limits.memory : '';
 }
 
-/** `192m`, `1.5g`, `268435456`, `64mb`. */
+/** Parses a size such as `192m`, `1.5g`, `268435456` or `64mb`. */
 function bytesOf(text: string): number | null {
   const match = /^([\d.]+)\s*([bkmg]?)b?$/i.exec(text);
   if (match === null) return null;
   return Number(match[1]) * 1024 ** Math.max(0, 'bkmg'.indexOf((match[2] || 'b').toLowerCase()));
 }
 
-/** As Compose merges files (compose-spec, 13-merge.md): maps key by key, lists one behind the other, but for commands. */
+/** Merges like Compose (compose-spec, 13-merge.md): maps by key; lists are appended, except command and entrypoint. */
 function merged(base: unknown, over: unknown, key = ''): unknown {
   if (over === null || over === undefined) return base;
   if (key === 'environment' || key === 'labels') return { ...pairs(base), ...pairs(over) };
@@ -184,7 +181,7 @@ function merged(base: unknown, over: unknown, key = ''): unknown {
   return adds ? [...base, ...over] : over;
 }
 
-/** A map, or a list of `KEY=value`. */
+/** Normalizes a map or a list of `KEY=value` strings to a map. */
 function pairs(value: unknown): Record<string, string> {
   if (isRecord(value)) return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, String(each ?? '')]));
   return Object.fromEntries(

@@ -9,31 +9,31 @@ import { isShipped } from './shipped.ts';
 /** Generated compose files can be much larger than files written by hand. */
 const maxComposeBytes = 4 * 2 ** 20;
 
-/** The files of a project. */
+/** The files that define a Compose project. */
 export type ComposeFiles = {
   readonly path: string;
-  /** Files that are merged into it, in their order. */
+  /** Override files that are merged into `path`, in order. */
   readonly overrides: readonly string[];
-  /** What the paths in them start from. */
+  /** The base folder for relative paths in the files. */
   readonly folder: string;
-  /** null: the `.env` in the folder, if there is one. */
+  /** null means the `.env` file in `folder`, if it exists. */
   readonly envFiles: readonly string[] | null;
 };
 
 /**
- * Everything that a container was made from, by Compose's labels; null where they don't say. Made anew from less it would
- * lose the volumes and ports of an override.
+ * Returns all files that a container was created from, according to its Compose labels; null if the labels are missing.
+ * Recreating the container from fewer files would lose the volumes and ports of an override.
  */
 export function filesBehind(labels: ContainerDetails['labels']): ComposeFiles | null {
   const label = (name: string) => labels[`com.docker.compose.project.${name}`] || null;
   const folder = label('working_dir');
-  // podman-compose writes them as they were typed.
+  // podman-compose stores the paths as typed, so they may be relative.
   const paths = (name: string) =>
     label(name)
       ?.split(',')
       .map((path) => (folder === null ? path : resolve(folder, path))) ?? null;
   const [path, ...overrides] = paths('config_files') ?? [];
-  // Ours, wherever its copy of the file lies or lay.
+  // For the shipped stack, use this installation's compose file, whichever copy created the container.
   if (isShipped(labels)) return { ...shippedFiles(composeDir()), overrides };
   if (path === undefined || !isAbsolute(path)) return null;
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };
@@ -47,7 +47,7 @@ export const filesAt = (path: string): ComposeFiles => ({
 });
 export const shippedFiles = (folder: string): ComposeFiles => filesAt(join(folder, 'compose.yaml'));
 
-/** Their text, and what their variables stand for where the environment does not say. @throws StackError `usage` */
+/** Reads the compose files, and the env files that supply defaults for unset variables. @throws StackError `usage` */
 export async function readComposeFiles(
   { path, overrides, folder, envFiles }: ComposeFiles,
   env: NodeJS.ProcessEnv,

@@ -1,13 +1,13 @@
 import { StackError } from '../../base/errors.ts';
 import { type ComposeFile, type ComposeService, profilesOf, servicesOf, servicesOfAll } from './compose-file.ts';
 
-/** The profile that what exists amounts to, and who belongs to it. */
+/** The profile inferred from the existing containers, and the services expected in it. */
 export type Roster = { readonly profile: string | null; readonly expected: readonly ComposeService[] };
 
 /**
- * The active profile is the smallest one that has every service of which a container exists; services the file does not
- * know are no argument. Nothing exists, or no profile has them all: null, and only what exists is expected. `active`: what the
- * project itself says is on (COMPOSE_PROFILES in its `.env`), which holds unless more exists.
+ * Infers the active profile: the smallest one that includes every service with an existing container. Services not in
+ * the file are ignored. If no container exists or no profile fits, the profile is null and only existing services are
+ * expected. `active` (COMPOSE_PROFILES in the project's `.env`) takes precedence if it covers all existing services.
  */
 export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: readonly string[] = []): Roster {
   const known = new Set([...existing].filter((name) => file.services.some((service) => service.name === name)));
@@ -24,7 +24,7 @@ export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: 
   return fitting[0] ?? { profile: null, expected: file.services.filter((service) => known.has(service.name)) };
 }
 
-/** Throws `usage` and says what is allowed unless the file knows the profile. */
+/** Checks that the file defines the profile. @throws StackError `usage` listing the allowed profiles */
 export function requireProfile(file: ComposeFile, profile: string): void {
   const allowed = profilesOf(file);
   if (allowed.includes(profile)) return;

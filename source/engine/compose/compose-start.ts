@@ -5,8 +5,8 @@ const mostTries = 5;
 const againMs = 1_000;
 
 /**
- * Has Compose start containers. What was there a moment ago may be in the way for another: the address of one that was just
- * killed, or what Compose still makes for a process that was. That is tried again. @throws StackError `rejected`
+ * Starts containers with Compose. Retries on transient conflicts, such as an address still held by a container that was
+ * just killed, or Compose still working for a process that was killed. @throws StackError `rejected`
  */
 export async function startContainers(
   compose: Compose,
@@ -18,7 +18,7 @@ export async function startContainers(
     onDetail = () => {},
   }: {
     readonly project: string;
-    /** For each try. */
+    /** Timeout for each attempt. */
     readonly deadlineMs?: number;
     readonly signal?: AbortSignal | undefined;
     readonly onDetail?: ((text: string) => void) | undefined;

@@ -1,8 +1,8 @@
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Fills in variables as Compose does (compose-spec, interpolation): `$X`, `${X}`, `${X-default}`, `${X:-default}`, `$$`.
- * A required one (`${X:?why}`) that is not given becomes empty: whether it is there is not asked here.
+ * Interpolates variables like Compose (compose-spec, interpolation): `$X`, `${X}`, `${X-default}`, `${X:-default}`,
+ * `$$`. A missing required variable (`${X:?why}`) becomes empty; this function does not validate it.
  */
 export function interpolate(text: string, variables: Variables): string {
   return text.replace(
@@ -18,7 +18,7 @@ export function interpolate(text: string, variables: Variables): string {
   );
 }
 
-/** The variable's name if the text is nothing but one variable. */
+/** Returns the variable's name if the text consists of exactly one variable, otherwise null. */
 export function onlyVariable(text: string): string | null {
   return /^\$(?:(\w+)|\{(\w+)[^}]*\})$/.exec(text)?.slice(1).find(Boolean) ?? null;
 }

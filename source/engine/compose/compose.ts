@@ -8,27 +8,27 @@ import { type ComposeFiles, filesAt, readComposeFiles, shippedFiles } from './co
 import type { Variables } from './compose-variables.ts';
 import { secretsFile } from './secrets.ts';
 
-/** A Compose project: its name, its files, and whether the first of them is the one that paws-top ships. */
+/** A Compose project. `own` is true if its main file is the one that paws-top ships. */
 export type ComposeProject = {
   readonly name: string;
   readonly path: string;
-  /** Files that are merged into it, in their order. */
+  /** Override files, merged into `path` from first to last. */
   readonly overrides: readonly string[];
-  /** What the paths in them start from. */
+  /** The base folder for relative paths in the files. */
   readonly folder: string;
-  /** Files with what their variables stand for, the last one counts; secrets of our own are not among them. */
+  /** Env files that supply variables; the last one wins. Does not include paws-top's secrets file. */
   readonly envFiles: readonly string[];
   readonly own: boolean;
-  /** All of them as one. */
+  /** The merged content of all compose files. */
   readonly file: ComposeFile;
-  /** What the files' variables stand for: `envFiles`, then the environment. */
+  /** Values for interpolation: those of `envFiles`, overridden by the environment. */
   readonly variables: Variables;
 };
 
 /**
- * Reads the compose file and finds the project's name as Compose does: the flag, `COMPOSE_PROJECT_NAME` also of `.env` (for a file that
- * is not ours), the file's `name`, its folder. Throws `usage` when there is no such file or it is none, `precondition` when only
- * Compose can read it, and can't.
+ * Reads the compose file and resolves the project name like Compose: the flag, `COMPOSE_PROJECT_NAME` (also from
+ * `.env`; ignored for the shipped file), the file's `name`, then its folder.
+ * @throws StackError `usage` for a missing or invalid file; `precondition` if Compose is needed to read it and fails
  */
 export async function openComposeProject(options: {
   readonly project: string | null;
@@ -61,7 +61,7 @@ export async function openComposeProject(options: {
   return { name, path, overrides, folder, envFiles, own, file, variables };
 }
 
-/** Compose's rule for a name that a file gives, or its folder (compose-go, NormalizeProjectName). */
+/** Normalizes a name taken from the file or its folder, like Compose (compose-go, NormalizeProjectName). */
 function normalised(name: string): string {
   return name
     .toLowerCase()
@@ -71,20 +71,20 @@ function normalised(name: string): string {
 
 type Place = Pick<ComposeProject, 'path' | 'overrides' | 'folder' | 'envFiles'> & { readonly name: string | null };
 
-/** The files as Compose itself makes one of them, variables filled in. @throws StackError `precondition` */
+/** Lets Compose itself merge and interpolate the files. @throws StackError `precondition` */
 async function askCompose(run: Run, place: Place): Promise<ComposeFile | null> {
   const compose = await findCompose(run);
   if (compose === null)
     throw new StackError('precondition', `only Compose can read ${place.path}, and there is no Compose v2 here`);
-  // Without all profiles it leaves out what is in none of those that are on.
+  // Enable all profiles, or Compose omits the services of inactive ones.
   const argv = [...compose.command, ...placeOf(place), '--profile', '*', 'config', '--format', 'json'];
   const said = await run(argv, { cwd: place.folder, timeoutMs: 20_000 });
   if (said.exitCode === 0) return parseComposeFile(said.stdout, {});
-  // Its own words may quote a secret.
+  // Compose's error output is not shown because it may quote a secret.
   throw new StackError('precondition', `Compose can't read ${place.path}; \`docker compose config\` there says why`);
 }
 
-/** Where a project is, as Compose is told. */
+/** The Compose arguments that select a project and its files. */
 const placeOf = ({ name, folder, path, overrides, envFiles }: Place): readonly string[] => [
   ...['--project-directory', folder],
   ...(name === null ? [] : ['--project-name', name]),
@@ -95,8 +95,8 @@ const placeOf = ({ name, folder, path, overrides, envFiles }: Place): readonly s
 export type Compose = (args: readonly string[], options?: RunOptions) => Promise<RunResult>;
 
 /**
- * Compose on one project. `command` is what `findCompose` gave, `profiles` are switched on. A required variable that
- * nobody gives is filled with a word that says so: `down` must work when the secrets are gone.
+ * Returns a Compose runner for one project, with `profiles` enabled. `command` comes from `findCompose`. Unset required
+ * variables get a placeholder value, because `down` must work even when the secrets are gone.
  */
 export function composeOf(
   run: Run,
@@ -125,7 +125,7 @@ export function composeOf(
     run([...argv, ...args], { ...runOptions, cwd: project.folder, env: { ...env, ...runOptions.env } });
 }
 
-/** What a line of Compose's plain progress says: `etcd1 started`; null when it is none of these lines. */
+/** Summarizes a line of Compose's plain progress output, such as `etcd1 started`; null for any other line. */
 export function composeStep(line: string, project: string): string | null {
   const match = /^\s*(?:Container|Network|Volume) (\S+)\s+(\S+)/.exec(line);
   if (match === null) return null;
@@ -134,7 +134,7 @@ export function composeStep(line: string, project: string): string | null {
   return `${service} ${what.toLowerCase()}`;
 }
 
-/** Throws `rejected` with Compose's last lines unless it succeeded. */
+/** Returns the result of a successful command. @throws StackError `rejected` with Compose's last output lines */
 export function requireSuccess(result: RunResult, what: string): RunResult {
   if (result.exitCode === 0) return result;
   throw new StackError('rejected', `${what} failed: ${lastLines(result, 20)}`);
@@ -148,8 +148,8 @@ const pluginFolders = [
 ];
 
 /**
- * How Compose v2 is called here, and its version; null when there is none. `docker compose` first; where that CLI does not
- * know the plugin, or there is no CLI (Podman), the plugin is a program of its own.
+ * Finds the Compose v2 command and its version; null if it is not installed. Tries `docker compose` first, then runs
+ * the plugin as a standalone program, for when the CLI does not find the plugin or there is no CLI (Podman).
  */
 export async function findCompose(run: Run): Promise<{ command: readonly string[]; version: string } | null> {
   const candidates = [

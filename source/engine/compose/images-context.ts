@@ -10,8 +10,8 @@ type Stage = {
 };
 
 /**
- * A hash over everything that goes into one target of a Dockerfile: the base image's name ('' for the usual one), its stages
- * and those they build on, and the files these copy, with their execute bits. A change elsewhere leaves it as it is, so only the images concerned are built again.
+ * Hashes all inputs of one Dockerfile target: the base image name ('' for the default), the stages it needs, and the
+ * files they copy, with their execute bits. Unrelated changes keep the hash, so only affected images are rebuilt.
  */
 export async function contextHash(folder: string, target: string, base: string): Promise<string> {
   const stages = stagesFor(parseDockerfile(await readFile(join(folder, 'Dockerfile'), 'utf8')), target);
@@ -22,7 +22,7 @@ export async function contextHash(folder: string, target: string, base: string):
   return hash.digest('hex');
 }
 
-/** Splits a Dockerfile into its stages; what stands before the first one belongs to all (global ARGs). */
+/** Splits a Dockerfile into stages. Lines before the first stage (global ARGs) are included in every stage. */
 export function parseDockerfile(text: string): readonly Stage[] {
   const lines = text
     .replace(/^\s*#.*\n/gm, '')
@@ -45,7 +45,7 @@ export function parseDockerfile(text: string): readonly Stage[] {
   return stages;
 }
 
-/** The target ('' = the last stage) and everything it is built from, in the file's order. */
+/** Returns the target ('' means the last stage) and all stages it depends on, in file order. */
 export function stagesFor(stages: readonly Stage[], target: string): readonly Stage[] {
   const wanted = new Set([target === '' ? stages.at(-1)?.name : target.toLowerCase()]);
   for (const stage of [...stages].reverse()) {
@@ -56,7 +56,7 @@ export function stagesFor(stages: readonly Stage[], target: string): readonly St
   return stages.filter((stage) => wanted.has(stage.name));
 }
 
-/** A Dockerfile with the stages that a target needs and no other, letter by letter, so that a builder's cache still fits. */
+/** Reduces a Dockerfile to the stages that a target needs. Their text is kept verbatim so the build cache still matches. */
 export function onlyStages(text: string, target: string): string {
   const stages = parseDockerfile(text);
   const needed = new Set(stagesFor(stages, target).map(({ name }) => name));

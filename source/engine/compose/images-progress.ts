@@ -1,8 +1,8 @@
 type Building = { readonly service: string; readonly name: string };
 
 /**
- * Reads what the builder says while several images are built at once, line by line: `1 of 4 built; fetching postgresql-15`.
- * null for a line that changes nothing. The classic builder does not say whose step a line belongs to, so its step is all there is.
+ * Returns a parser that turns parallel build output into a progress text (`1 of 4 built; fetching postgresql-15`), or
+ * null if a line changes nothing. The classic builder does not name the image, so only its current step is reported.
  */
 export function buildProgress(images: readonly Building[]): (line: string) => string | null {
   const built = new Set<string>();
@@ -13,7 +13,7 @@ export function buildProgress(images: readonly Building[]): (line: string) => st
       ? images.find(({ name }) => line.includes(`/${name}`))
       : undefined;
     if (made !== undefined) built.add(made.service);
-    // As apt-get says it: Get:3 ADDRESS trixie/main amd64 etcd-server amd64 3.5.16-4 [11.3 MB]
+    // apt-get prints: Get:3 ADDRESS trixie/main amd64 etcd-server amd64 3.5.16-4 [11.3 MB]
     const [, fetched] = /^#\d+ [\d.]+ Get:\d+ \S+ \S+ \S+ (\S+) \S+ \S+ \[/.exec(line) ?? [];
     const text = `${built.size} of ${images.length} built${fetched === undefined ? '' : `; fetching ${fetched}`}`;
     if (text === last || (fetched === undefined && made === undefined && last !== '')) return null;
@@ -22,7 +22,7 @@ export function buildProgress(images: readonly Building[]): (line: string) => st
   };
 }
 
-/** What a line of the builder says it is doing, by both of Docker's builders; null for any other line. */
+/** Extracts the current step from a line of BuildKit or classic builder output; null for any other line. */
 export function buildStep(line: string): string | null {
   const classic = /^Step (\d+\/\d+) : (.*)/.exec(line);
   if (classic !== null) return `${classic[1]} ${classic[2]}`;

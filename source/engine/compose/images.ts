@@ -16,10 +16,10 @@ export type ImageState = {
   readonly state: 'current' | 'stale' | 'missing';
 };
 
-/** Podman has no BuildKit: Compose would pull an image of it, which in turn does not see the local base image. */
+/** Podman has no BuildKit. Compose would pull a BuildKit image, which cannot see the local base image. */
 export const classicBuilder = { DOCKER_BUILDKIT: '0' } as const;
 
-/** How the images that a profile needs stand against the files they are built from. */
+/** Checks whether each image that the services need is current, stale or missing, compared with its source files. */
 export async function imageStates(options: {
   readonly project: ComposeProject;
   readonly services: readonly ComposeService[];
@@ -47,23 +47,23 @@ export async function imageStates(options: {
 }
 
 /**
- * Builds images and labels them with what they were built from; `onStep` hears what the builder is at. The builder's whole
- * output goes to `build.log` in the state directory. Throws `rejected` with its last 20 lines.
+ * Builds images and labels them with their context hash; `onStep` receives the progress. The full output goes to
+ * `build.log` in the state directory. @throws StackError `rejected` with the last 20 lines
  */
 export async function buildImages(options: {
   readonly project: ComposeProject;
   readonly images: readonly ImageState[];
   readonly compose: Compose;
   readonly baseImage: string;
-  /** Whether the builder makes what several images share only once when they are built at the same time. */
+  /** True if the builder builds shared stages only once when images are built in parallel. */
   readonly atOnce: boolean;
   readonly env: NodeJS.ProcessEnv;
   readonly signal?: AbortSignal | undefined;
   readonly onStep: (text: string) => void;
 }): Promise<void> {
   const { project, images } = options;
-  // The labels come as a second compose file on stdin, so the shipped one stays usable by hand. Compose builds in the order of
-  // depends_on, one after the other; an image needs none of that. Only BuildKit makes what all share once all the same.
+  // The labels are passed as a second compose file on stdin, so the shipped file stays usable by hand. Compose builds
+  // serially in depends_on order, which images do not need. Only BuildKit still builds shared stages once in parallel.
   const order = options.atOnce ? 'depends_on: !reset [], ' : '';
   const changes = images.map(
     ({ service, hash }) => `  ${service}: { ${order}build: { labels: { ${contextLabel}: "${hash}" } } }`,
@@ -87,21 +87,21 @@ export async function buildImages(options: {
 }
 
 /**
- * Removes images that a build has put others in the place of: ours, without a name, and used by no container. Left alone
- * they would fill the disk; where it fails nothing is lost but room, so nothing is said.
+ * Prunes paws-top images that a newer build replaced (untagged and unused), so they do not fill the disk. A failure
+ * only wastes disk space and is not reported.
  */
 export async function removeReplaced(cli: Run, signal?: AbortSignal): Promise<void> {
   await cli(['image', 'prune', '--force', '--filter', `label=${contextLabel}`], { signal, timeoutMs: 30_000 });
 }
 
-/** Labels of those of these images that exist, by name and tag. */
+/** Returns the labels of each listed image that exists, keyed by name and tag. */
 export async function labelsOf(cli: Run, names: readonly string[]): Promise<Map<string, Record<string, string>>> {
-  // Fails when one of them is missing, and prints the others all the same.
+  // The command fails if an image is missing, but still prints the others.
   const { stdout } = await cli(['image', 'inspect', ...names]);
   const images: { RepoTags?: string[]; Config?: { Labels?: Record<string, string> | null } }[] = JSON.parse(
     stdout || '[]',
   );
-  // Podman puts the first before a name that it loads, the second before one that Compose has it build.
+  // Podman prefixes loaded images with `localhost/` and images built through Compose with `docker.io/`.
   return new Map(
     images.flatMap((image) =>
       (image.RepoTags ?? []).map(

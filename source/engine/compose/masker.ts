@@ -1,6 +1,6 @@
 import { redactLoggedSql } from '../../base/redact/log-line.ts';
 
-/** Takes out of a line what a container knows as a secret, and what stands where secrets stand. */
+/** Returns a function that redacts secrets in a line: the container's secret variables and common password patterns. */
 export function masker(env: Readonly<Record<string, string>>): (line: string) => string {
   const secrets = Object.entries(env)
     .filter(([name, value]) => /pass|secret|token|auth|credential|key/i.test(name) && value.length >= 4)

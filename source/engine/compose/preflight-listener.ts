@@ -1,7 +1,7 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { readText } from '../surroundings.ts';
 
-/** Who listens on a TCP port of this machine: `redis-server (pid 812)`; null when it cannot be known (Linux only). */
+/** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
 export function listenerOn(port: number): string | null {
   const inodes = new Set(
     ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((path) => listeningInodes(readText(path) ?? '', port)),
@@ -29,7 +29,7 @@ function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
   });
 }
 
-// Processes come and go while they are looked at, and others' are closed to us: both tell nothing.
+// Errors are ignored: a process may exit during the scan, and other users' processes are not readable.
 function entries(path: string): string[] {
   try {
     return readdirSync(path);

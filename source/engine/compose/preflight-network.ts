@@ -6,7 +6,7 @@ export type EngineNetwork = {
   readonly name: string;
   readonly project: string | null;
   readonly subnets: readonly string[];
-  /** Its interface on the engine's machine. */
+  /** The name of the bridge interface on the engine's machine. */
   readonly bridge: string;
 };
 
@@ -42,7 +42,7 @@ export function parseNetworks(json: string): EngineNetwork[] {
   });
 }
 
-/** Where this machine sends IPv4 packets by more than the default route; its interfaces' networks where there is no /proc. */
+/** Returns this machine's IPv4 routes except the default route. Without /proc, returns the networks of its interfaces. */
 export function hostRoutes(): { readonly cidr: string; readonly device: string }[] {
   if (existsSync('/proc/net/route')) return parseRoutes(readFileSync('/proc/net/route', 'utf8'));
   return Object.entries(networkInterfaces()).flatMap(([device, addresses]) =>
@@ -50,7 +50,7 @@ export function hostRoutes(): { readonly cidr: string; readonly device: string }
   );
 }
 
-/** /proc/net/route: addresses in hexadecimal, least significant byte first. */
+/** Parses /proc/net/route, where addresses are little-endian hexadecimal. */
 export function parseRoutes(text: string): { readonly cidr: string; readonly device: string }[] {
   return text
     .split('\n')
@@ -59,7 +59,7 @@ export function parseRoutes(text: string): { readonly cidr: string; readonly dev
       const [device, destination, , , , , , mask] = line.trim().split(/\s+/);
       if (device === undefined || destination === undefined || mask === undefined) return [];
       const bits = dotted(mask).reduce((sum, byte) => sum + (byte.toString(2).match(/1/g)?.length ?? 0), 0);
-      // A VPN lays the default route anew in two halves.
+      // Skip the default route, which a VPN may install as two /1 routes.
       if (bits < 2) return [];
       return [{ cidr: `${dotted(destination).join('.')}/${bits}`, device }];
     });

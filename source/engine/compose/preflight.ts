@@ -6,13 +6,14 @@ import { type ComposeService, servicesOf } from './compose-file.ts';
 import { listenerOn } from './preflight-listener.ts';
 import { type EngineNetwork, hostRoutes, overlaps } from './preflight-network.ts';
 
-/** Something that would keep the stack from starting; the message says what to do about it. */
+/** A problem that would prevent the stack from starting. The message includes the remedy. */
 export type Finding = {
   readonly id: 'port' | 'subnet' | 'memory' | 'disk';
   readonly message: string;
   /**
-   * The engine itself holds the port, for a container that it did not list as running: as when it has just started. Where that
-   * lasts, it has ended while the container was starting, and keeps the port until it is started anew (tried, Docker 20.10).
+   * The engine holds the port for a container that it does not list as running, such as one that has just started. If
+   * this persists, the engine stopped during a container start and holds the port until restarted (tested on Docker
+   * 20.10).
    */
   readonly proxied?: true;
 };
@@ -24,16 +25,16 @@ export type Preflight = {
   /** All containers of the engine. */
   readonly containers: readonly ContainerDetails[];
   readonly networks: readonly EngineNetwork[];
-  /** Whether the engine is on this machine, whose ports, routes and memory then count. */
+  /** True if the engine runs on this machine, so that local ports, routes and memory must be checked. */
   readonly local: boolean;
   readonly willBuild: boolean;
-  /** Where the engine keeps its data. */
+  /** The engine's data directory. */
   readonly dataFolder: string | null;
-  /** Bytes that can be had without swapping. */
+  /** Memory available without swapping. */
   readonly availableBytes: number | null;
 };
 
-/** Everything found wrong before anything is started; empty when all is well. */
+/** Checks ports, subnets, memory and disk space before starting the stack. Returns the problems found. */
 export async function preflight(facts: Preflight): Promise<readonly Finding[]> {
   const disk = facts.local && facts.dataFolder !== null ? await freeBytes(facts.dataFolder) : null;
   return [
@@ -73,7 +74,7 @@ export async function portFindings({
   return (await Promise.all(findings)).flat();
 }
 
-/** The container that publishes a port of the engine's machine, by name. */
+/** Returns the name of the container that publishes a host port, or null. */
 export function publisherOf(containers: readonly ContainerDetails[], hostPort: number): string | null {
   const holder = containers.find(
     ({ container, ports }) => holdsPorts.has(container.state) && ports.some((port) => port.hostPort === hostPort),
@@ -83,11 +84,11 @@ export function publisherOf(containers: readonly ContainerDetails[], hostPort: n
 
 const holdsPorts: ReadonlySet<string> = new Set(['running', 'paused', 'restarting']);
 
-/** The surest test for a free port is to take it for a moment. */
+/** Tests whether a port is free by briefly listening on it, which is the most reliable check. */
 export function canListen(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
-    // Any other error (no such address, no permission) is not somebody else's port.
+    // Other errors (address not available, permission denied) do not mean that the port is in use.
     server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code !== 'EADDRINUSE'));
     server.listen({ port, host: host || '0.0.0.0', exclusive: true }, () => server.close(() => resolve(true)));
   });
@@ -100,13 +101,13 @@ async function freePortAbove(port: number, host: string): Promise<number> {
   return port + 1;
 }
 
-/** Networks of the engine and routes of this machine that share addresses with the project's network. */
+/** Finds engine networks and local routes that overlap the project's subnets. */
 export function subnetFindings(
   { project, networks }: Pick<Preflight, 'project' | 'networks'>,
   routes: readonly { readonly cidr: string; readonly device: string }[],
 ): Finding[] {
   const bridges = new Set(networks.map(({ bridge }) => bridge));
-  // Podman does not tell a client of Docker's what it calls its bridges.
+  // Podman's Docker-compatible API does not report bridge names.
   const isPodmans = (device: string, cidr: string): boolean =>
     /^(podman|cni-podman)\d/.test(device) && networks.some(({ subnets }) => subnets.includes(cidr));
   const others = [
@@ -140,8 +141,8 @@ function freePrefix(taken: readonly string[]): string {
 }
 
 /**
- * What the services need that do not run yet. A quarter of their memory limits is what they were measured to use (the full
- * stack 0.6 GB of 2.5 GB).
+ * Checks that there is enough memory for the services that are not running yet. They are estimated at a quarter of
+ * their memory limits, as measured (the full stack used 0.6 GB of 2.5 GB).
  */
 export function memoryFindings(
   facts: Pick<Preflight, 'project' | 'profile' | 'services' | 'containers' | 'availableBytes'>,
@@ -173,7 +174,7 @@ export function memoryFindings(
   ];
 }
 
-/** Building takes 2 GB for a while (the base, the packages, the stages); running takes little. */
+/** Checks free disk space. A build temporarily needs 2 GB (base image, packages, stages); running needs little. */
 export function diskFindings(
   free: number | null,
   { willBuild, dataFolder }: Pick<Preflight, 'willBuild' | 'dataFolder'>,
@@ -185,7 +186,7 @@ export function diskFindings(
 }
 
 async function freeBytes(folder: string): Promise<number | null> {
-  const info = await statfs(folder).catch(() => null); // not readable by this user, or in a virtual machine
+  const info = await statfs(folder).catch(() => null); // not readable by this user, or inside a virtual machine
   return info === null ? null : info.bavail * info.bsize;
 }
 

@@ -14,8 +14,8 @@ import type { Variables } from './compose-variables.ts';
 export type SecretsSource = 'kept' | 'recovered' | 'made' | 'completed' | 'none-needed';
 
 /**
- * Where a project's secrets are kept, readable only by their owner. One of the same name over ssh has other data, and so other
- * passwords: `down --volumes` there must not lock away the data here.
+ * Returns the path of a project's secrets file (readable only by its owner). Each ssh engine gets a separate file, so
+ * that `down --volumes` on the remote engine does not delete the passwords of a local project with the same name.
  */
 export function secretsFile(env: NodeJS.ProcessEnv, project: string): string {
   const far = env[chosen.farEngine]?.replace('ssh://', '').replaceAll(/[^\w.@-]+/g, '_');
@@ -24,7 +24,7 @@ export function secretsFile(env: NodeJS.ProcessEnv, project: string): string {
 
 type Where = Pick<Engine, 'address' | 'local'> & { readonly machine: { readonly name: string } };
 
-/** The engine that a file is named for. Those behind TCP or a forwarded socket share it, and are listed beside it by name. */
+/** Marks the engine that the file is named for. TCP and forwarded engines share the file and are listed in `.engines`. */
 const own = '.';
 const userAt = ({ address, local, machine }: Where): string =>
   local || address.startsWith('ssh://') ? own : machine.name;
@@ -38,16 +38,16 @@ async function keepUsers(path: string, users: ReadonlySet<string>): Promise<void
 }
 
 /**
- * Makes sure that every variable which the compose file requires is in the secrets file: kept ones stay, else those in the
- * project's containers are taken, else random ones are made. Throws `precondition` when they are lost but data remains
- * that was made with them. Values never leave the file.
+ * Ensures that the secrets file has every variable that the compose file requires. Stored values are kept; missing ones
+ * are recovered from the project's containers or else generated. The values are never returned.
+ * @throws StackError `precondition` if the secrets are lost but volumes created with them remain
  */
 export async function ensureSecrets(options: {
   readonly file: ComposeFile;
   readonly project: string;
   readonly env: NodeJS.ProcessEnv;
   readonly engine: Where;
-  /** What the user has set by hand, which Compose prefers. */
+  /** Variables set by the user, which take precedence in Compose. */
   readonly given: Variables;
   /** The project's containers. */
   readonly containers: readonly ContainerDetails[];
@@ -75,7 +75,7 @@ export async function ensureSecrets(options: {
   return kept === null ? 'made' : 'completed';
 }
 
-/** Forgets the secrets of a project whose data is gone too, unless it has data on another engine. */
+/** Deletes a project's secrets after its data was removed, unless the project still has data on another engine. */
 export async function removeSecrets(env: NodeJS.ProcessEnv, project: string, engine: Where): Promise<void> {
   const path = secretsFile(env, project);
   const users = usersOf(path);
@@ -84,7 +84,7 @@ export async function removeSecrets(env: NodeJS.ProcessEnv, project: string, eng
   if (users.size === 0) await rm(path, { force: true });
 }
 
-/** The secrets as containers still carry them: by the compose file's word on which variable becomes which key. */
+/** Recovers secrets from container environments, using the compose file's mapping of variables to environment keys. */
 function recoverSecrets(
   file: ComposeFile,
   containers: readonly ContainerDetails[],
@@ -118,9 +118,9 @@ function textOf(secrets: Readonly<Record<string, string | undefined>>): string {
 }
 
 /**
- * A value as both Compose (compose-go, dotenv/parser.go) and Node's parseEnv read it back. In single quotes everything
- * stands for itself, but Compose takes a backslash before the quote away and Node does not; in double quotes Compose fills in
- * `$` and backslashes. Throws `precondition` for the few values that neither can hold.
+ * Quotes a value so that Compose (compose-go, dotenv/parser.go) and Node's parseEnv read it identically. Single quotes
+ * are literal, except that Compose (unlike Node) drops a backslash before the quote; in double quotes Compose expands
+ * `$` and backslashes. @throws StackError `precondition` for the few values that neither form can hold
  */
 function quoted(name: string, value: string): string {
   if (/^\w*$/.test(value)) return value;

@@ -9,7 +9,7 @@ import { composeDir } from './compose-dir.ts';
 import type { Variables } from './compose-variables.ts';
 
 const prefix = 'PAWS_';
-/** Receivers of alerts. They are not taken from a file that merely lies in the current directory: one is a shell command. */
+/** Alert receivers. They are never read from a `.env` in the current directory, because one is a shell command. */
 const environmentOnly = /^PAWS_(NOTIFY_COMMAND|[A-Z]+_(URL|HEADER))$/;
 
 /**
@@ -54,7 +54,7 @@ async function entriesOf(path: string, env: Variables): Promise<readonly EnvEntr
   }
 }
 
-/** Every variable that the shipped files use, and those with a default. paws-top provides the others: passwords and images. */
+/** Lists all variables of the shipped files, and those with a default. paws-top sets the rest (passwords and images). */
 async function shippedVariables(): Promise<Record<'all' | 'optional', readonly string[]>> {
   const files = ['compose.yaml', 'observe.yaml', 'swarm.yaml'];
   const texts = await Promise.all(files.map((name) => readText(join(composeDir(), name))));

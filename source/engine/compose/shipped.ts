@@ -1,8 +1,8 @@
 import { systemLabel } from '../../base/topology.ts';
 
-/** On images that `paws-top up` has built, what they were built from; a container has the labels of its image, too. */
+/** The label with the context hash on images built by `paws-top up`. Containers inherit their image's labels. */
 export const contextLabel = 'paws-top.context';
 
-/** Whether a container is of the stack that comes with paws-top: others may use its label, or its images. */
+/** Whether a container belongs to the shipped stack. Checks both labels, since other stacks may use either one. */
 export const isShipped = (labels: Readonly<Record<string, string>>): boolean =>
   labels[systemLabel] !== undefined && labels[contextLabel] !== undefined;

@@ -11,11 +11,11 @@ export type Mapping = Readonly<Record<string, unknown>>;
 export type UserDocument = {
   /** null for an empty file. */
   readonly value: unknown;
-  /** One message for each key that a mapping has twice. The last value is the one in `value`. */
+  /** One message per duplicate key. `value` contains the last occurrence. */
   readonly duplicates: readonly string[];
   /** The line of the value at `path`, or of its nearest existing parent. */
   lineOf(path: Path): number;
-  /** Puts the file and the line before a problem. */
+  /** Prefixes a problem with the file name and line number. */
   describe(path: Path, problem: string): string;
   /** @throws StackError `usage` */
   fail(path: Path, problem: string): never;
@@ -29,12 +29,12 @@ const maxCharacters = 4 * 2 ** 20;
 export const isMapping = (value: unknown): value is Mapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Quotes a word from the file for a message. */
+/** Quotes and shortens a value from the file for use in a message. */
 export const quote = (word: unknown): string => `"${clip(plain(String(word).slice(0, 200)), 60)}"`;
 
 /**
- * Parses a user's file. Errors never quote values, which may be secrets. `isVerbatim` selects the scalars that stay the
- * text that was typed, such as the password 0123.
+ * Parses a user's YAML file. Errors never quote values, which may be secrets. `isVerbatim` selects scalars to keep as
+ * typed instead of converting them, such as the password 0123.
  * @throws StackError `usage`
  */
 export function parseUserDocument(
@@ -135,7 +135,7 @@ export function parseUserDocument(
 
 const offsetOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined);
 
-/** Accepts the line ends of classic Mac OS, and the no-break spaces that text copied from a web page has before values. */
+/** Accepts classic Mac OS line endings, and no-break spaces before values (common in text copied from web pages). */
 const normalise = (text: string): string =>
   text
     .replace(/\r\n?/g, '\n')
@@ -152,7 +152,7 @@ const syntaxProblems: Partial<Record<YAMLError['code'], string>> = {
   MISSING_CHAR: 'a colon, comma, space or "- " is missing, or the indentation is wrong',
 };
 
-/** The library notices an unclosed bracket or quote only further down, but the line to fix is where it opens. */
+/** Reports an unclosed bracket or quote where it opens; the library detects it only further down. */
 function explainSyntaxError(error: YAMLError, root: Node | null, text: string): [offset: number, problem: string] {
   let [offset] = error.pos;
   let problem = syntaxProblems[error.code] ?? 'unexpected text; a value with special characters must be quoted';

@@ -14,7 +14,7 @@ const port = z.preprocess(
   z.int(portError).min(1, portError).max(65_535, portError),
 );
 
-/** Accepts the words of YAML 1.1 too, as Patroni's own files do. */
+/** Also accepts YAML 1.1 booleans (yes, no, on, off), like Patroni's own files. */
 const flag = z.preprocess(
   (value) => (/^(true|yes|on|false|no|off)$/i.test(String(value)) ? /^(true|yes|on)$/i.test(String(value)) : value),
   z.boolean(),

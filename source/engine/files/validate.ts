@@ -3,7 +3,7 @@ import { suggest } from '../../base/nearest.ts';
 import { isMapping, type Path, quote, type UserDocument } from './document.ts';
 
 /**
- * Checks a document, or `value` in its place, against a schema.
+ * Validates the document's value, or `value` if given, against a schema.
  * @throws StackError `usage` with the file, the line and the first problem
  */
 export function validate<T>(schema: z.ZodType<T>, document: UserDocument, value: unknown = document.value): T {
@@ -53,7 +53,7 @@ const typeNames: Readonly<Record<string, string>> = {
   boolean: 'true or false',
 };
 
-/** Messages follow the name of their key, except `custom` ones, which are whole sentences. Only keywords are quoted. */
+/** Messages are appended to the key's name, except `custom` ones, which are full sentences. Only keywords are quoted. */
 const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
   reportInput: true,
   error(issue) {
@@ -93,7 +93,7 @@ function problemsOf({ issues }: z.ZodError, document: UserDocument): readonly { 
     .toSorted((a, b) => a.rank - b.rank || document.lineOf(a.path) - document.lineOf(b.path));
 }
 
-/** Names a value by its keys since the last list, such as `redis.postgres.port`. */
+/** Names a value by the keys after the last list index in its path, such as `redis.postgres.port`. */
 export function nameOf(path: Path): string {
   if (typeof path.at(-1) === 'number') return `an entry of ${nameOf(path.slice(0, -1))}`;
   const keys = path.slice(path.findLastIndex((part) => typeof part === 'number') + 1);

@@ -7,14 +7,14 @@ import { type Host, unlessOurs } from './host.ts';
 
 const retryMs = 1_000;
 
-/** By our clock, since each host has its own. */
+/** Adds the host to the container name and converts the timestamp from the host's clock to the local clock. */
 const asOurs = (event: EngineEvent, host: Host, aheadMs: number): EngineEvent => ({
   ...event,
   name: event.name && atHost(event.name, host.view().name),
   at: event.at - aheadMs,
 });
 
-/** The events of all hosts as one stream, which is lost with the last of them. `opened`: again when one goes or comes back. */
+/** Merges all hosts' events; fails when the last host is lost. `opened` fires again when a host drops or reconnects. */
 export async function* eventsOf(
   hosts: readonly Host[],
   stopped: AbortSignal,

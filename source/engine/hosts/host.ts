@@ -2,29 +2,29 @@ import { type Problem, StackError, toProblem } from '../../base/errors.ts';
 import { hostIn } from '../address.ts';
 import type { ContainerDetails, Engine, HostView } from '../types.ts';
 
-/** One of several engines, there or not. */
+/** One engine of a multi-host stack, whether currently reachable or not. */
 export type Host = {
   readonly address: string;
-  /** What was last known of it. */
+  /** The host's last known name and containers. */
   readonly known: Known;
   view(): HostView;
-  /** The engine as it was last connected; null: never. */
+  /** The most recent engine connection; null if the host was never connected. */
   last(): Engine | null;
-  /** Connects anew where it was lost. @throws StackError `no-engine`, which names it */
+  /** Returns the engine, reconnecting if necessary. @throws StackError `no-engine` naming the host */
   engine(): Promise<Engine>;
-  /** Its loss ends nothing that is done with the others: null then, at once where that is known. */
+  /** Runs a request, but returns null instead of throwing if the host is down (immediately if already known to be down). */
   tried<T>(ask: (engine: Engine) => Promise<T>): Promise<T | null>;
-  /** Aborted when the connection that stands now is lost. */
+  /** Returns a signal that is aborted when the current connection is lost. */
   standing(): AbortSignal;
   close(): void;
 };
 
 type Known = { name: string | null; readonly containers: Map<string, ContainerDetails> };
 
-/** By address, for the life of the process: what ran on a host that is silent is not gone, whoever connects next. */
+/** Cached by address for the life of the process, so an unreachable host's containers stay known to later connections. */
 const remembered = new Map<string, Known>();
 
-/** `nameFor`: what it is called among the others, given what it calls itself. */
+/** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */
 export function createHost(address: string, connect: () => Promise<Engine>, nameFor: (own: string) => string): Host {
   const known = remembered.get(address) ?? { name: null, containers: new Map() };
   remembered.set(address, known);
@@ -74,7 +74,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
     async tried(ask) {
       const asked = last;
       if (problem !== null || asked === null) {
-        // For whoever asks next.
+        // Reconnect in the background for the next request.
         if (!closed) engine().catch(unlessOurs);
         return null;
       }
@@ -91,7 +91,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
   };
 }
 
-/** Why a host is away stands in its view. */
+/** Swallows a StackError, since the host's `view` already reports why it is down. Rethrows other errors. */
 export function unlessOurs(error: unknown): null {
   if (error instanceof StackError) return null;
   throw error;

@@ -8,12 +8,12 @@ import { elsewhereEveryMs } from '../usage.ts';
 import { allLost, eventsOf, happenedOn } from './events.ts';
 import { createHost, type Host, unlessOurs } from './host.ts';
 
-/** So long after the first, the others are waited for; who is later joins when it answers. */
+/** How long to wait for the other hosts after the first has connected. Slower hosts join when they respond. */
 const stragglerMs = 3_000;
 
 /**
- * Several engines as one: their containers are called `NAME@HOST`, and each call goes to the engine that has the container.
- * @throws StackError `no-engine` where none of them answers
+ * Combines several engines into one. Containers are named `NAME@HOST`, and each call is routed to the owning engine.
+ * @throws StackError `no-engine` if no engine responds
  */
 export async function joinEngines(
   addresses: readonly string[],
@@ -34,7 +34,7 @@ export async function joinEngines(
     Promise.all(connected.map((one) => one.catch(unlessOurs))),
     Promise.any(connected).then(
       () => sleep(stragglerMs * patience(), undefined, { ref: false }),
-      () => {}, // told below
+      () => {}, // reported below
     ),
   ]);
   if (hosts.every((host) => host.last() === null)) throw allLost(hosts);
@@ -44,7 +44,7 @@ export async function joinEngines(
 function joined(hosts: readonly Host[]): Engine {
   const hostOf = (id: string): Host | undefined => hosts.find(({ known }) => known.containers.has(id));
 
-  /** Of those that answer. */
+  /** Runs a request on all hosts and returns the results of those that respond. */
   async function onAll<T>(ask: (engine: Engine, host: Host) => Promise<T>): Promise<readonly T[]> {
     const answers = await Promise.all(hosts.map((host) => host.tried((engine) => ask(engine, host))));
     if (answers.every((answer) => answer === null)) throw allLost(hosts);
@@ -57,7 +57,7 @@ function joined(hosts: readonly Host[]): Engine {
     return found && keep(host, found);
   }
 
-  /** Gone only where every host that may have it says so: a fault on a silent one is still to be undone. */
+  /** Returns null only if every possible host confirms the container is gone: an unreachable one may have a fault to undo. */
   async function inspect(id: string): Promise<ContainerDetails | null> {
     const known = hostOf(id);
     if (known !== undefined) return ownerNow(id).then(() => inspectOn(known, id));
@@ -76,7 +76,7 @@ function joined(hosts: readonly Host[]): Engine {
     throw new StackError('rejected', 'no host has that container', { cause: { statusCode: 404 } });
   }
 
-  /** For surveys, which must not wait for a host that is known to be away. */
+  /** Like `owner`, but fails immediately if the host is known to be down, so that discovery is not delayed. */
   async function ownerNow(id: string): Promise<Engine> {
     const host = hostOf(id);
     if ((await host?.tried(async () => true)) === null) {
@@ -112,7 +112,7 @@ function joined(hosts: readonly Host[]): Engine {
         host.known.containers.clear();
         for (const details of found) keep(host, details);
       });
-      // One engine may have been named in two ways.
+      // Deduplicate: the same engine may be configured under two addresses.
       return hosts.flatMap((host) =>
         [...host.known.containers].flatMap(([id, one]) => (hostOf(id) === host ? one : [])),
       );

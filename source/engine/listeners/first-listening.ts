@@ -9,7 +9,7 @@ function acceptsConnection(path: string): Promise<boolean> {
   }).finally(() => socket.destroy());
 }
 
-/** The first Unix socket that accepts a connection. One may be left over from a stopped engine, or closed to this user. */
+/** Returns the first Unix socket that accepts a connection, skipping stale sockets and those that deny permission. */
 export async function firstListening<T extends { readonly address: string }>(
   sockets: readonly T[],
 ): Promise<T | undefined> {

@@ -31,7 +31,7 @@ export async function isOwnConnection(accepted: Socket): Promise<boolean> {
     if (own.connecting) await new Promise((resolve) => own.once('connect', resolve).once('close', resolve));
     const isOtherEnd =
       own.localAddress === remoteAddress && own.remoteAddress === localAddress && own.remotePort === localPort;
-    // A socket vouches for one connection only, because its port can be reused once that has been reset.
+    // Each socket authorizes only one connection, because its port can be reused after a reset.
     if (isOtherEnd && !own.destroyed) return outgoing.delete(own);
   }
   return false;

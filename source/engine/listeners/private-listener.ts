@@ -6,15 +6,15 @@ export type PrivateListener = { readonly server: Server; readonly port: number }
 
 const browserPorts = new Set<number>();
 
-/** Also opens this listener to the user's other programs. Only for web pages that we link to, never for a member. */
+/** Lets the same user's other programs connect to this listener. Only for linked web pages, never for a member. */
 export function allowBrowser(port: number): void {
   browserPorts.add(port);
 }
 
 /**
- * Listens on 127.0.0.1 for connections of this process only. Every local user can connect to such a port, and what lies behind
- * it may trust its own loopback (`trust` in pg_hba.conf, Redis' protected mode), so all others are closed unread.
- * `onConnection` receives a paused socket. The listener does not keep the process alive.
+ * Listens on 127.0.0.1 and accepts connections only from this process. Any local user can reach such a port, and the
+ * service behind it may trust loopback clients (`trust` in pg_hba.conf, Redis' protected mode), so other connections
+ * are closed unread. `onConnection` receives a paused socket. The listener does not keep the process alive.
  */
 export async function listenPrivately(onConnection: (socket: Socket) => void): Promise<PrivateListener> {
   trackOwnConnections();

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { connectionsIn, socketsOf } from '../processes.ts';
 
-/** Whether a program of our user holds the other end of a connection accepted on 127.0.0.1; false if that cannot be established. */
+/** Whether the client of a connection accepted on 127.0.0.1 runs as the current user; false if unknown. */
 export async function isSameUser(accepted: Socket, platform = process.platform): Promise<boolean> {
   const { localPort, remoteAddress, remotePort } = accepted;
   const uid = process.getuid?.();
@@ -20,6 +20,6 @@ export async function isSameUser(accepted: Socket, platform = process.platform):
 const listOpenFiles = (uid: number, address: string): Promise<readonly string[]> =>
   new Promise((resolve) => {
     const args = ['-nP', '-Fn', '-a', '-u', String(uid), `-iTCP@${address}`];
-    // It also exits with 1 when nothing matches.
+    // The error is ignored because lsof also exits with 1 when nothing matches.
     execFile('lsof', args, { timeout: 5_000 }, (_, output) => resolve(output.split('\n')));
   });

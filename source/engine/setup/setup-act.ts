@@ -8,12 +8,12 @@ import type { Action } from './setup-plan.ts';
 export type ActOptions = {
   readonly run: Run;
   readonly say: (line: string) => void;
-  /** How far it is. */
+  /** Receives progress updates. */
   readonly onDetail?: ((text: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 };
 
-/** Does one thing to this machine. Throws `kind` with the last lines of what failed, unless that was only preparing. */
+/** Runs one setup action. On failure, throws `kind` with the last output lines, unless the action is only preparatory. */
 export async function act(
   { run, say, onDetail, signal }: ActOptions,
   action: Action,

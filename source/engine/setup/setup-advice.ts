@@ -1,7 +1,7 @@
 import type { Machine } from './setup-machine.ts';
 import { commandsOf, type Lack, planInstall } from './setup-plan.ts';
 
-/** What a person types to get what is lacking on a machine where paws-top does not, or may not, do it. */
+/** Returns manual installation instructions for machines where paws-top cannot or may not install the missing parts. */
 export function advice(machine: Machine, lack: Lack): string {
   const what = lack.engine ? 'no container engine answers' : 'Docker Compose v2 is missing';
   return `${what}. ${sentence(machine, lack)}:\n${commands(machine, lack)

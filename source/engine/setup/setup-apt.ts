@@ -1,8 +1,8 @@
 type SourceFile = { readonly path: string; readonly text: string };
 
 /**
- * An apt source for Debian 13 (trixie), made from the machine's own source for Debian 12, so that it comes from the
- * mirror that this machine uses anyway. `known`: it has one already. null: there is nothing to make it from.
+ * Derives an apt source for Debian 13 (trixie) from the machine's Debian 12 source, so that the same mirror is used.
+ * Returns `known` if a trixie source already exists, and null if there is no Debian 12 source.
  */
 export function trixieSource(files: readonly SourceFile[]): 'known' | SourceFile | null {
   const entries = files.flatMap(entriesOf);
@@ -16,7 +16,7 @@ export function trixieSource(files: readonly SourceFile[]): 'known' | SourceFile
     : { path: `${folder}/paws-top-trixie.sources`, text: stanzaOf(model) };
 }
 
-/** The mirror from which this Debian machine takes its main archive; null when that cannot be told. */
+/** Returns the mirror of this Debian machine's main archive; null if it cannot be determined. */
 export function debianMirror(files: readonly SourceFile[]): string | null {
   const main = files
     .flatMap(entriesOf)
@@ -26,7 +26,7 @@ export function debianMirror(files: readonly SourceFile[]): string | null {
   return main?.uris.find((uri) => /^https?:/.test(uri)) ?? null;
 }
 
-/** A release itself, not its `-security` or `-updates`, which lack most packages. */
+/** Whether a suite is a plain release, not its `-security` or `-updates` suite, which lack most packages. */
 function isRelease(suite: string): boolean {
   return /^[a-z]+$/.test(suite);
 }
@@ -37,11 +37,11 @@ type Entry = {
   readonly uris: readonly string[];
   readonly suites: readonly string[];
   readonly components: readonly string[];
-  /** One-line style: `[signed-by=…] `; deb822: further lines to keep, as they stand. */
+  /** One-line style: the `[signed-by=…] ` prefix. deb822 style: the remaining lines, kept verbatim. */
   readonly options: string;
 };
 
-/** One-line style and deb822 style (sources.list(5)). */
+/** Parses a source file in one-line or deb822 style (sources.list(5)). */
 function entriesOf({ path, text }: SourceFile): Entry[] {
   return path.endsWith('.sources') ? text.split(/\n\s*\n/).flatMap(stanza) : text.split('\n').flatMap(line);
 }

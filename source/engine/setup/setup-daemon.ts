@@ -12,18 +12,18 @@ export type DaemonOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly systemd: boolean;
   readonly say: (line: string) => void;
-  /** Answers whether the engine does. */
+  /** Checks whether the engine responds. */
   readonly answers: () => Promise<boolean>;
   readonly signal?: AbortSignal | undefined;
-  /** Where this machine's files are; a test lays out its own. */
+  /** The filesystem root; tests pass their own. */
   readonly root?: string;
-  /** How long dockerd may take to answer, ms. */
+  /** How long to wait for dockerd to respond. */
   readonly deadlineMs?: number;
 };
 
 /**
- * Starts the installed dockerd and waits for its answer, up to 60 s: by systemd where that runs, else by hand, detached,
- * after clearing what an unclean end has left behind. Throws `no-engine` with the last lines of its log.
+ * Starts the installed dockerd and waits up to 60 s for it to respond. Uses systemd if available; otherwise removes the
+ * leftovers of an unclean shutdown and spawns it detached. @throws StackError `no-engine` with its last log lines
  */
 export async function startDaemon(options: DaemonOptions): Promise<void> {
   const { run, env, say, signal, root = '/', deadlineMs = 60_000 } = options;
@@ -55,8 +55,8 @@ export async function startDaemon(options: DaemonOptions): Promise<void> {
 }
 
 /**
- * Where dockerd ended while a container was starting, the next one takes that container's ports, then drops it as stale and
- * keeps the ports, so that the container can't start (tried, Docker 20.10). The one after that does not.
+ * If dockerd stopped during a container start, the next dockerd binds that container's ports, drops the container as
+ * stale and keeps the ports, so it cannot start (tested on Docker 20.10). A second restart releases them.
  */
 const leavesPortsTaken = /Removing stale endpoint/;
 
@@ -85,7 +85,7 @@ async function startService({ run, say, signal, deadlineMs = 60_000 }: DaemonOpt
   };
 }
 
-/** In a session of its own, so that a Ctrl+C here does not reach it. */
+/** Spawns dockerd in its own session, so that Ctrl+C in this terminal does not reach it. */
 function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): Starting & { stop(): void } {
   const log = openSync(logFile, 'w', 0o640);
   const child = spawn('dockerd', [], { detached: true, stdio: ['ignore', log, log], env, cwd: '/' });
@@ -101,13 +101,13 @@ function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): Starting & { stop
   };
 }
 
-/** A machine without an init system may have no control groups mounted, and dockerd needs them. */
+/** Mounts the cgroups that dockerd needs; a machine without an init system may not have them mounted. */
 async function mountCgroups(run: Run, say: (line: string) => void, root: string): Promise<void> {
   const folder = join(root, 'sys/fs/cgroup');
   if (!existsSync(join(root, 'proc/cgroups')) || (existsSync(folder) && readdirSync(folder).length > 0)) return;
   say(`mounting the control groups on ${folder}`);
   if (!existsSync(folder)) mkdirSync(folder, { recursive: true });
-  await run(['mount', '-t', 'cgroup2', 'cgroup2', folder]); // if it fails, dockerd says so in its log
+  await run(['mount', '-t', 'cgroup2', 'cgroup2', folder]); // a failure shows up in dockerd's log
 }
 
 function readTail(path: string): string {

@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import { readText } from '../surroundings.ts';
 
 /**
- * Removes what makes dockerd refuse to start or wait in vain after all processes were ended at once: pid files that name a
- * process which is none of Docker's any more (dockerd only looks whether that number lives), and a containerd socket that
- * nobody serves (dockerd takes the file's existence for a running containerd). Also what keeps a container from starting that
- * was just starting then. Returns what was removed.
+ * Removes files that make dockerd fail or hang after all processes were killed at once: stale pid files (dockerd only
+ * checks that the PID exists), a containerd socket with no listener (dockerd assumes containerd runs if the file
+ * exists), and the task folders of containers that were starting at the time. Returns the removed paths.
  */
 export async function clearLeftovers(root: string): Promise<string[]> {
   const stale: string[] = [];
@@ -26,14 +25,14 @@ export async function clearLeftovers(root: string): Promise<string[]> {
 }
 
 /**
- * Folders of containers that had no process yet. containerd can't clear such a folder, and no start gets past it: "mkdir …:
- * file exists" (tried, containerd 1.6).
+ * Finds task folders of containers that had no process yet. containerd cannot clean them up, and every start then fails
+ * with "mkdir …: file exists" (tested on containerd 1.6).
  */
 function unbegunTasks(tasks: string): string[] {
   return entriesOf(tasks)
     .flatMap((namespace) => entriesOf(namespace))
     .filter((task) => !existsSync(join(task, 'runtime')) && !existsSync(join(task, 'init.pid')))
-    .filter((task) => entriesOf(join(task, 'rootfs')).length === 0); // else something is mounted there
+    .filter((task) => entriesOf(join(task, 'rootfs')).length === 0); // otherwise something is mounted there
 }
 
 function entriesOf(folder: string): string[] {
@@ -45,14 +44,14 @@ function namesLiving(pidFile: string, program: string, root: string): boolean {
   return pid > 0 && runs(program, String(pid), root);
 }
 
-/** Whether a program of this name runs. */
+/** Whether a process with this program name is running. */
 export function isLiving(program: string, root: string): boolean {
   const proc = join(root, 'proc');
   const pids = existsSync(proc) ? readdirSync(proc).filter((name) => /^\d+$/.test(name)) : [];
   return pids.some((pid) => runs(program, pid, root));
 }
 
-/** A zombie (Z, X) keeps its name and number until its parent asks for its end; it serves nobody. proc_pid_stat(5). */
+/** Excludes zombies (states Z and X), which keep their name and PID until their parent reaps them (proc_pid_stat(5)). */
 function runs(program: string, pid: string, root: string): boolean {
   const [, name, state = ''] = /^\d+ \((.*)\) (\S)/s.exec(readText(join(root, 'proc', pid, 'stat')) ?? '') ?? [];
   return name === program && !'ZXx'.includes(state);

@@ -3,13 +3,13 @@ import { delimiter, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { readText } from '../surroundings.ts';
 
-/** What setting up an engine depends on. */
+/** The properties of this machine that determine how an engine is set up. */
 export type Machine = {
   readonly platform: NodeJS.Platform;
   readonly root: boolean;
   readonly wsl: boolean;
   readonly systemd: boolean;
-  /** From os-release; empty where there is none. `codename` is `bookworm`, `noble` … */
+  /** From os-release; empty strings if the file is missing. `codename` is, for example, `bookworm` or `noble`. */
   readonly os: {
     readonly id: string;
     readonly like: readonly string[];
@@ -23,13 +23,13 @@ export type Machine = {
     readonly podman: boolean;
     readonly apt: boolean;
   };
-  /** Docker comes from Docker's own packages, whose Compose is named differently. */
+  /** True if Docker was installed from Docker's own packages, where the Compose package has a different name. */
   readonly dockerCe: boolean;
-  /** The apt sources, file by file. */
+  /** The apt source files. */
   readonly aptSources: readonly { readonly path: string; readonly text: string }[];
 };
 
-/** Daemons and package tools live in folders that a user's PATH may lack. */
+/** Appends the system folders to PATH, since a user's PATH may lack those with daemons and package tools. */
 export function withSystemPath(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const folders = (env.PATH ?? '').split(delimiter).filter(Boolean);
   const system =
@@ -37,7 +37,7 @@ export function withSystemPath(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...env, PATH: [...new Set([...folders, ...system])].join(delimiter) };
 }
 
-/** Looks at this machine; `root` is where its files are, so that a test can lay out another. */
+/** Inspects this machine. `root` is the filesystem root, which tests can replace. */
 export function readMachine(env: NodeJS.ProcessEnv, root = '/'): Machine {
   const text = (path: string) => readText(join(root, path)) ?? '';
   const os = parseEnv(text('etc/os-release') || text('usr/lib/os-release'));

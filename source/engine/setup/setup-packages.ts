@@ -1,9 +1,6 @@
 import { plural } from '../../base/format.ts';
 
-/**
- * Reads what apt-get says of its work, line by line; null for a line that tells nothing. How many packages there will be comes
- * first.
- */
+/** Returns a parser that turns apt-get output into progress text, or null for other lines. The package count comes first. */
 export function packageProgress(): (line: string) => string | null {
   let total = 0;
   let steps = 0;

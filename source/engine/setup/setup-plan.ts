@@ -4,22 +4,22 @@ import type { Machine } from './setup-machine.ts';
 type Command = {
   readonly run: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Whether what comes after it may succeed although it failed. */
+  /** True for a preparatory command: later commands may succeed even if it fails. */
   readonly preparing?: boolean;
 };
 
-/** One thing to do to a machine. As data, so that it can be done, shown as a command, and tested. */
+/** One change to a machine, represented as data so that it can be executed, printed as a command, and tested. */
 export type Action = { readonly write: string; readonly text: string } | Command;
 
 export type Step = { readonly title: string; readonly actions: readonly Action[] };
 
-/** What is lacking: an engine to talk to, Compose v2. */
+/** Which components are missing: a running engine, Compose v2. */
 export type Lack = { readonly engine: boolean; readonly compose: boolean };
 
 /**
- * The steps that install what is lacking with Debian's and Ubuntu's own packages; null where this machine is none of
- * these (other systems have ways of their own, which we only name). Who may run them is not asked here. `first`: small
- * packages that are installed in a step of their own before the rest, so that work with them can begin.
+ * Plans the installation of the missing components from Debian or Ubuntu packages; null on other systems, which only
+ * get instructions. Does not check permissions. `first` lists small packages to install in a separate first step, so
+ * that work that needs them can start early.
  */
 export function planInstall(machine: Machine, lack: Lack, first: readonly string[] = []): readonly Step[] | null {
   if (machine.platform !== 'linux' || !machine.has.apt || familyOf(machine) === null) return null;
@@ -34,7 +34,7 @@ export function planInstall(machine: Machine, lack: Lack, first: readonly string
   if (first.length === 0) return [{ title: title(packages), actions: [...compose.actions, ...aptInstall(packages)] }];
   const [before, rest] = [aptInstall(first), aptInstall(packages).slice(-1)];
   return [
-    // What needs them can do without: the packages that are lacking are what counts.
+    // The early packages are optional; only a failure to install the missing components is fatal.
     { title: title(first), actions: [...compose.actions, ...before.map((action) => ({ ...action, preparing: true }))] },
     { title: title(packages), actions: rest },
   ];
@@ -42,17 +42,17 @@ export function planInstall(machine: Machine, lack: Lack, first: readonly string
 
 const env = { DEBIAN_FRONTEND: 'noninteractive' };
 
-/** Has no work where nothing was interrupted. */
+/** Completes an interrupted dpkg run; does nothing if there was none. */
 export const finishInterrupted: Command = { run: ['dpkg', '--configure', '-a'], env, preparing: true };
 
 /**
- * Installs packages with apt-get. Whether that worked, the last step alone decides: a package of somebody else that cannot
- * be configured, or a source that does not answer, need not be in the way.
+ * Returns the commands that install packages with apt-get. Only the last one must succeed: an unrelated package that
+ * fails to configure, or an unreachable source, need not block the installation.
  */
 export function aptInstall(packages: readonly string[]): Command[] {
-  const patient = '-oDPkg::Lock::Timeout=120'; // another apt-get may be at work, such as the nightly one
+  const patient = '-oDPkg::Lock::Timeout=120'; // wait for another apt-get, such as the nightly run
   return [
-    finishInterrupted, // it blocks all others
+    finishInterrupted, // an interrupted run blocks all later ones
     { run: ['apt-get', 'update', '-q', patient], preparing: true },
     { run: ['apt-get', 'install', '-q', '-y', patient, '--no-install-recommends', ...packages], env },
   ];
@@ -64,18 +64,18 @@ function familyOf({ os }: Machine): 'debian' | 'ubuntu' | null {
 }
 
 function enginePackages(machine: Machine): string[] {
-  // The certificates come with it by recommendation only, and pulling an image needs them.
+  // docker.io only recommends ca-certificates, but pulling an image requires them.
   return ['docker.io', 'ca-certificates', ...(machine.has.docker ? [] : cliPackages(machine))];
 }
 
-/** Since Debian 13 the command line is a package of its own. */
+/** Since Debian 13, the docker CLI is a separate package. */
 function cliPackages(machine: Machine): string[] {
   return familyOf(machine) === 'debian' && majorOf(machine) >= 13 ? ['docker-cli'] : [];
 }
 
 /**
- * Compose v2. Debian has it since 13; Debian 12 takes that one package from there, pinned below everything it has
- * itself. null: Debian is older, and the package does not fit it.
+ * Selects the Compose v2 package. Debian has it since 13; Debian 12 takes just that package from 13, pinned below its
+ * own packages. Returns null on older Debian versions, where the package is incompatible.
  */
 function composeSource(machine: Machine): { packages: readonly string[]; actions: readonly Action[] } | null {
   if (machine.dockerCe) return { packages: ['docker-compose-plugin'], actions: [] };
@@ -92,14 +92,14 @@ function composeSource(machine: Machine): { packages: readonly string[]; actions
   };
 }
 
-/** Testing and unstable have no version: newer than every number. */
+/** Returns the Debian major version. Testing and unstable have none and count as newest. */
 function majorOf({ os }: Machine): number {
   if (os.id !== 'debian') return derivedFrom[os.codename] ?? Number.POSITIVE_INFINITY;
   return Number.parseInt(os.version, 10) || Number.POSITIVE_INFINITY;
 }
 const derivedFrom: Readonly<Record<string, number>> = { bullseye: 11, bookworm: 12, trixie: 13 };
 
-/** A step as the commands that a person would type, through sudo. */
+/** Formats the steps as sudo commands that a user can type. */
 export function commandsOf(steps: readonly Step[]): string[] {
   return steps
     .flatMap(({ actions }) => actions)

@@ -14,14 +14,14 @@ export type SetupOptions = {
   /** `--host`, or null. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
-  /** Progress, line by line. */
+  /** Prints one progress line. */
   readonly say: (line: string) => void;
-  /** Whether packages may be installed. Starting an engine that is installed needs no leave. */
+  /** Whether packages may be installed. An engine that is already installed is started regardless. */
   readonly install: boolean;
   readonly connect: (options: { host: string | null; env: NodeJS.ProcessEnv }) => Promise<Engine>;
-  /** What the program that works is at, over and over. */
+  /** Called repeatedly with the current step of the running subprocess. */
   readonly onDetail?: ((text: string) => void) | undefined;
-  /** What needs no engine: its packages are installed before those of an engine that is lacking, and then it begins. */
+  /** Work that needs no engine. If the engine is missing, `packages` are installed before it and then `begin` is called. */
   readonly early?: { readonly packages: readonly string[]; readonly begin: () => void } | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly machine?: Machine;
@@ -29,20 +29,20 @@ export type SetupOptions = {
   readonly start?: typeof startDaemon;
 };
 
-/** An engine that answers, and the programs that drive it. */
+/** A connected engine and the programs that control it. */
 export type EngineSetup = {
   readonly engine: Engine;
-  /** `docker` or `podman`, told which engine. */
+  /** Runs `docker` or `podman` against this engine. */
   readonly cli: Run;
   readonly compose: { readonly command: readonly string[]; readonly version: string };
-  /** Any program, told which engine. */
+  /** Runs any program with environment variables that point to this engine. */
   readonly run: Run;
 };
 
 /**
- * Connects to Docker, else to Podman's socket. Where neither answers and we are root on Linux, an installed dockerd is
- * started; where there is none, `install` allows Debian's or Ubuntu's packages. A named engine (`--host`, DOCKER_HOST, a
- * context) is never replaced. Throws `no-engine` with the exact commands to run where it does none of this.
+ * Connects to Docker, or else to Podman's socket. If neither responds and this process is root on Linux, starts
+ * dockerd, first installing Debian's or Ubuntu's packages if needed and `install` is set. A configured engine
+ * (`--host`, DOCKER_HOST, a context) is never replaced. @throws StackError `no-engine` with the commands to run by hand
  */
 export async function ensureEngine(options: SetupOptions): Promise<EngineSetup> {
   const env = withSystemPath(options.env);
@@ -72,15 +72,15 @@ async function engineOf(given: Given): Promise<Engine> {
     engine.close();
     return true;
   };
-  // Installing may have started it, by the package's own hand.
+  // The package's install script may have started the engine.
   if (await answers()) return given.connect({ host, env });
-  // An installation that was interrupted leaves a program that cannot start.
+  // An interrupted installation can leave a dockerd that does not start.
   if (given.install && machine.has.apt) await act(given, finishInterrupted, 'no-engine');
   await (given.start ?? startDaemon)({ ...given, systemd: machine.systemd, answers });
   return given.connect({ host, env });
 }
 
-/** Whether somebody said which engine it must be. */
+/** Whether the user explicitly selected an engine. */
 function isNamed(host: string | null, env: NodeJS.ProcessEnv): boolean {
   return candidates(host, surroundings(env))[0]?.source !== 'usual place';
 }
@@ -116,12 +116,12 @@ async function install(given: Given, lack: Lack): Promise<void> {
   }
 }
 
-/** Programs told to talk to the engine that was found, and not to the one they would choose themselves. */
+/** Returns program runners that target the given engine instead of their own default. */
 export function engineTools(
   engine: Pick<Engine, 'clientEnvironment'>,
   options: { readonly env: NodeJS.ProcessEnv; readonly run?: Run },
 ): Pick<EngineSetup, 'cli' | 'run'> & {
-  /** The same as `cli`, in the terminal of this process. */
+  /** Like `cli`, but attached to this process's terminal. */
   readonly interactive: RunInteractive;
 } {
   const env = withSystemPath(options.env);

@@ -1,18 +1,18 @@
 import { isIP } from 'node:net';
 import { isInner } from '../machine.ts';
 
-/** What a login finds on the other machine. */
+/** Information gathered on the remote machine after an ssh login. */
 export type FarSide = {
-  /** The engine's; null: none, or no shell to ask. */
+  /** The engine's socket path; null if none was found or no shell is available. */
   readonly socket: string | null;
-  /** One that is there, and not for this user. */
+  /** The path of an engine socket that exists but that this user may not access. */
   readonly closed: string | null;
   readonly addresses: readonly string[];
-  /** Where its sshd listens. */
+  /** The port that the remote sshd listens on. */
   readonly port: number | null;
 };
 
-/** The search of `candidates`, for `sh` there. The docker command is slow to start, so it is asked only where a context is set. */
+/** The `candidates` search as a remote `sh` script. The docker CLI starts slowly, so it runs only if a context is set. */
 export const lookAround = `
 named=\${DOCKER_HOST:-}
 if [ -z "$named" ] && { [ -n "\${DOCKER_CONTEXT:-}" ] || grep -qs currentContext "\${DOCKER_CONFIG:-$HOME/.docker}/config.json"; }; then
@@ -29,7 +29,7 @@ PATH=$PATH:/usr/sbin:/sbin
 ip -o address show scope global || for one in $(hostname -I); do echo "0: any inet $one/"; done
 `;
 
-/** Whatever a login script prints in between is passed over. */
+/** Parses the output of the script, ignoring anything that login scripts print. */
 export function farSideIn(output: string): FarSide {
   const first = (word: string): string | null => new RegExp(`^${word} (.+)$`, 'm').exec(output)?.[1] ?? null;
   const addresses = [...output.matchAll(/^\d+: (\S+)\s+inet6? ([^/\s]+)/gm)].flatMap(([, card = '', address = '']) =>

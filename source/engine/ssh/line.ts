@@ -7,15 +7,15 @@ import { sshTarget } from '../address.ts';
 import { type FarSide, farSideIn, lookAround } from './far-side.ts';
 import { controlOf, isUp, type Master, startMaster } from './master.ts';
 
-/** The way to an engine by ssh: one login for the whole process, made again by whoever needs it after it was cut. */
+/** An ssh connection to an engine. The whole process shares one login, which is re-established on demand after a drop. */
 export type Line = {
   /** @throws StackError `no-engine`, `not-permitted` */
   open(mayAsk?: boolean): Promise<Opened>;
-  /** A port on 127.0.0.1, for this process only, that leads to this address of the remote machine. It survives a new login. */
+  /** Returns a private 127.0.0.1 port that forwards to this address on the remote machine. The port survives reconnects. */
   forward(host: string, port: number): Promise<number>;
 };
 
-/** `socket`: here, and the engine's. */
+/** `socket` is the local Unix socket that forwards to the remote engine. */
 type Opened = { readonly master: Master; readonly socket: string; readonly far: FarSide };
 
 const lines = new Map<string, Line>();
@@ -29,7 +29,7 @@ export function lineTo(address: string, env: NodeJS.ProcessEnv): Line {
   return line;
 }
 
-/** For a process of ours that outlives this one, and could ask nobody for a passphrase: its environment, and what it holds open. */
+/** Returns the environment and pipes that pass the ssh logins to a detached child, which cannot prompt for a passphrase. */
 export function lendLines(): { readonly env: Readonly<Record<string, string>>; readonly tethers: readonly Writable[] } {
   const up = [...masters].filter(([, master]) => isUp(master) && master.tether?.destroyed === false);
   const folders = Object.fromEntries(up.map(([address, { folder }]) => [address, folder]));
@@ -39,15 +39,15 @@ export function lendLines(): { readonly env: Readonly<Record<string, string>>; r
   };
 }
 
-/** Members are found within moments of each other, and one call forwards them all. */
+/** Members are discovered almost simultaneously, so their forwards are batched into one ssh call. */
 const gatherMs = 15;
-/** sshd and fail2ban lock out who is refused again and again. */
+/** Retry delay after a rejected login: sshd and fail2ban lock out clients that fail repeatedly. */
 const afterRefusalMs = 120_000;
 
 function createLine(address: string, env: NodeJS.ProcessEnv): Line {
   const lent = (JSON.parse(env[lentVariable] ?? '{}') as Record<string, string>)[address];
   if (lent !== undefined) masters.set(address, { folder: lent, tether: null });
-  /** By `[host]:port` there. */
+  /** Local ports, keyed by the remote `[host]:port`. */
   const ports = new Map<string, Promise<number>>();
   /** The Unix socket that ssh forwards to each of those targets. */
   const paths = new Map<string, string>();
@@ -63,7 +63,7 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
     const far = farSideIn((await through(master, env, ['-T', 'there', 'sh'], lookAround)).output);
     const there = sshTarget(address).socket ?? far.socket;
     if (there === null && far.closed !== null) {
-      master.tether?.destroy(); // a group counts from the next login on
+      master.tether?.destroy(); // log out, since a new group membership applies only to the next login
       throw new StackError('not-permitted', `${far.closed} is closed to that user`);
     }
     const socket = join(master.folder, `${process.pid}.sock`);
@@ -78,7 +78,7 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
     return opened !== null && path?.startsWith(opened.master.folder) && isUp(opened.master) ? path : null;
   }
 
-  /** Forwards every target that the current login does not forward yet. Without a login, the next one does. */
+  /** Forwards every target that the current login does not forward yet. If logged out, the next login does this. */
   function forwardMissing(): Promise<void> {
     const run = async (): Promise<void> => {
       if (opened === null || !isUp(opened.master)) return;
@@ -130,13 +130,13 @@ const cut = (): StackError => new StackError('no-engine', 'ssh forwards nothing:
 const forwarded = async (master: Master, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
   (await through(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).isDone;
 
-/** Over the login that stands and no other: where that has gone ssh would dial by itself, were it not for the ProxyCommand. */
+/** Runs ssh over the existing login only. `ProxyCommand=false` stops ssh from opening a new one if the master is gone. */
 function through(master: Master, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
   const all = ['-F', '/dev/null', '-S', controlOf(master), '-o', 'ProxyCommand=false', ...argv];
   return new Promise<{ readonly isDone: boolean; readonly output: string }>((resolve) => {
     const child = execFile('ssh', all, { env, timeout: 20_000 }, (error, output) =>
       resolve({ isDone: error === null, output }),
     );
-    child.stdin?.on('error', () => {}).end(input); // it has ended unread, which its exit tells
+    child.stdin?.on('error', () => {}).end(input); // ssh exited without reading; its exit code reports that
   });
 }

@@ -9,22 +9,22 @@ import { StackError } from '../../base/errors.ts';
 import { plain } from '../../base/format.ts';
 import { sshTarget } from '../address.ts';
 
-/** One ssh process that is logged in. */
+/** A logged-in ssh ControlMaster process. */
 export type Master = {
-  /** Only ours to read; its control socket lies there. */
+  /** A private folder that contains the control socket. */
   readonly folder: string;
-  /** It lives as long as some process holds this open; null: another has started it. */
+  /** A pipe that keeps ssh alive while any process holds it open; null if another process started this master. */
   readonly tether: Writable | null;
 };
 
 export const controlOf = ({ folder }: Master): string => join(folder, 'control');
-/** The directory is removed when ssh exits; one of the same name that another user has created since does not count. */
+/** The folder is removed when ssh exits. Its owner is checked in case another user has since recreated it. */
 export const isUp = (master: Master): boolean =>
   existsSync(controlOf(master)) && lstatSync(master.folder, { throwIfNoEntry: false })?.uid === process.getuid?.();
 
 /**
- * ssh outlives whoever started it, so a shell ends it when the pipe from us closes, as it does after `kill -9` too. Ctrl+C and a
- * closed terminal are not for ssh: a fault is still to be undone through it.
+ * A shell wrapper that kills ssh when the pipe from this process closes (also after `kill -9`); ssh would otherwise
+ * outlive it. Ctrl+C and terminal hangup are ignored, because faults may still have to be undone over ssh.
  */
 const keeper = `
 trap '' INT QUIT HUP; trap : TERM
@@ -34,7 +34,7 @@ ssh "$@" & ssh=$!
 wait $ssh; code=$?
 kill $guard $ssh 2>/dev/null; rm -rf "$folder"; exit $code`;
 
-/** All else is as the user has configured it (ssh_config(5)); forwards of theirs would collide with a login of their own. */
+/** Other settings come from the user's ssh_config(5). Its forwards are cleared so they cannot clash with other logins. */
 const settings = [
   'ControlMaster=yes',
   'ControlPersist=no',
@@ -45,19 +45,19 @@ const settings = [
   'ServerAliveInterval=5',
   'ServerAliveCountMax=3',
 ];
-/** ConnectTimeout ends with the exchange of keys; a login can hang after it. */
+/** ConnectTimeout covers only the time up to the key exchange; a login can still hang after that. */
 const loginMs = 30_000;
-/** A socket's path has 104 bytes on macOS, and ssh adds 17 to that of its control socket. */
+/** macOS limits socket paths to 104 bytes, and ssh appends 17 to the path of its control socket. */
 const longestTemporary = 60;
 
-/** Logs in. `mayAsk`: for a passphrase or a host key, on this terminal. @throws StackError `no-engine` */
+/** Logs in. `mayAsk` allows passphrase and host key prompts on this terminal. @throws StackError `no-engine` */
 export async function startMaster(address: string, env: NodeJS.ProcessEnv, mayAsk: boolean): Promise<Master> {
   const isFit = tmpdir().length <= longestTemporary && !/[:%]/.test(tmpdir());
   const folder = mkdtempSync(join(isFit ? tmpdir() : '/tmp', 'paws-ssh-'));
   const { login, host } = sshTarget(address);
   const options = [...settings, ...(mayAsk ? [] : ['BatchMode=yes'])].flatMap((one) => ['-o', one]);
   const argv = ['-NT', '-S', join(folder, 'control'), ...options, ...login, '--', host];
-  // A jump host's ssh knows nothing of BatchMode: without a terminal it can't ask across the screen.
+  // A jump host's ssh ignores BatchMode, so detach from the terminal to keep its prompts off the screen.
   const child = spawn('/bin/sh', ['-c', keeper, 'paws-top', folder, ...argv], {
     env,
     stdio: ['pipe', 'ignore', 'pipe'],
@@ -90,7 +90,7 @@ export async function startMaster(address: string, env: NodeJS.ProcessEnv, mayAs
   return master;
 }
 
-/** What ssh said last, with what to do about it. */
+/** Turns ssh's stderr into an error message with a remedy. */
 function refusal(said: string, command: string): string {
   if (said.includes('IDENTIFICATION HAS CHANGED')) return `its host key has changed; "${command}" tells more`;
   if (said.includes('Host key verification failed'))

@@ -3,8 +3,8 @@ import { connectUnixSocket } from '../client.ts';
 import { listenPrivately } from '../listeners/private-listener.ts';
 
 /**
- * A private port that leads to the Unix socket at `currentPath()`. ssh cannot restrict a forwarded TCP port to one user, but its
- * Unix sockets lie in a directory that only we can enter. While there is no socket (null), connections are closed.
+ * Opens a private port that relays to the Unix socket at `currentPath()`. ssh cannot restrict a forwarded TCP port to
+ * one user, but its Unix sockets are in a private directory. While the path is null, connections are closed.
  */
 export async function openRelay(currentPath: () => string | null): Promise<number> {
   const { port } = await listenPrivately((client) => {
@@ -22,7 +22,7 @@ export async function openRelay(currentPath: () => string | null): Promise<numbe
   return port;
 }
 
-/** What `from` has sent is still delivered after it closes. Only the client's own socket keeps the process alive. */
+/** Pipes one direction, flushing pending data after `from` closes. Only the client's own socket keeps the process alive. */
 function pass(from: Socket, to: Socket): void {
   from.on('error', () => from.destroy());
   from.on('close', () => to.destroySoon());

@@ -8,7 +8,7 @@ import type { View } from './view.ts';
 const pollMs = 1_000;
 const slowestMs = 5_000;
 
-/** The engines' own events, and what changes among the tasks: of those Docker has no events, so the manager is polled. */
+/** Merges the engines' events with task changes. Docker has no task events, so the manager is polled. */
 export async function* eventsOf(
   engine: Engine,
   view: View,
@@ -30,7 +30,7 @@ export async function* eventsOf(
     const [{ ms: aheadMs }] = await Promise.all([engine.skew(), view.list()]);
     let [before, tookMs] = [view.slots(), 0];
     for (;;) {
-      // A large swarm is asked less often, and so is one without services.
+      // Poll less often if the swarm is large or has no services.
       await sleep(before.length === 0 ? slowestMs : Math.min(slowestMs, Math.max(pollMs, 10 * tookMs)), undefined, {
         signal,
       });
@@ -52,14 +52,14 @@ export async function* eventsOf(
   }
 }
 
-/** Swarm makes a container long before it starts it, and removes it long after its end: for the slot neither is news. */
+/** Maps an event to its slot. Swarm creates and removes containers long before and after they run; both become `update`. */
 export function ofSlot(event: EngineEvent): EngineEvent {
   const task = event.attributes[taskLabel];
   if (task === undefined) return { ...event, name: event.name.replace(/(\.\w+)\.[a-z\d]{25}(@.*)?$/, '$1') };
   return { ...event, name: slotName(task), action: /^(create|destroy)$/.test(event.action) ? 'update' : event.action };
 }
 
-/** In the words that a node's own engine would have; `update` has the container looked at again, and tells nothing. */
+/** Converts slot changes to the events that a node's engine would emit. `update` only triggers a new inspect. */
 export function changes(before: readonly Slot[], after: readonly Slot[], at: number): EngineEvent[] {
   const byId = (slots: readonly Slot[]) => new Map(slots.map((slot) => [slot.details.container.id, slot]));
   const [old, current] = [byId(before), byId(after)];

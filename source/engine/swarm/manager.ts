@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import { getJson, getStream, isNotFound } from '../request.ts';
 import type { Engine, LogRange, LogStream } from '../types.ts';
 
-// Answers of GET /tasks, /services, /nodes and /images/NAME/json as far as they are read, as Docker 20.10 gives them.
+// The fields used from GET /tasks, /services, /nodes and /images/NAME/json, as returned by Docker 20.10.
 type Labels = Readonly<Record<string, string>>;
 type Target = { readonly File?: { readonly Name: string } };
 export type Task = {
@@ -67,7 +67,7 @@ export type Image = {
   }>;
 };
 
-/** What a manager knows of all nodes. Of the images, those that it has itself. */
+/** A manager's view of the whole swarm. `images` covers only the images on the manager's own node. */
 export type SwarmState = {
   readonly tasks: readonly Task[];
   readonly services: readonly Service[];
@@ -85,7 +85,7 @@ export type Manager = {
 
 const deadlineMs = 3_000;
 
-/** Whichever of these engines manages the swarm and answers. Each call throws StackError where none does. */
+/** Returns a client that uses any responding manager among these engines. Calls throw StackError if none responds. */
 export function managerAmong(engines: () => readonly Engine[]): Manager {
   let lastGood: Docker | undefined;
 

@@ -9,15 +9,15 @@ import type { Manager } from './manager.ts';
 import type { Slot } from './slots.ts';
 import type { View } from './view.ts';
 
-/** What is had of a task on another node by way of tasks on a node that is connected. */
+/** Access to a task on a remote node through neighbour tasks, which run on a connected node. */
 export type Neighbours = {
   canDial(slot: Slot): boolean;
   dial(slot: Slot, port: number): Promise<Duplex>;
-  /** Its configs and secrets; null for any other file. */
+  /** Reads one of the task's configs or secrets; null for any other file. */
   readFile(slot: Slot, path: string): Promise<string | null>;
 };
 
-/** Resolves once it runs or has ended. The engine hands the stream over before that, on a busy node by seconds. */
+/** Starts a forwarder and waits until it runs or exits. On a busy node the engine returns the stream seconds earlier. */
 export async function forwarder(
   engine: Engine,
   id: string,
@@ -34,18 +34,18 @@ export async function forwarder(
   await promise;
   clearTimeout(timer);
   stream.off('readable', resolve);
-  // A stream flows again only a turn after its last listener for `readable` has gone.
+  // A stream resumes flowing only one tick after its last `readable` listener is removed.
   await setImmediate();
   return stream;
 }
 
 export function neighboursIn(view: View, engine: Engine, manager: Manager): Neighbours {
-  /** Images that have nothing to forward with. */
+  /** Images that contain no program for forwarding. */
   const unfit = new Set<string>();
   const running = (): readonly Slot[] =>
     view.slots().filter(({ near, details }) => near && details.container.state === 'running');
 
-  /** Best first. A connection ends with the neighbour, so that should not be who is broken together with the member. */
+  /** Lists routes, best first. A connection dies with its neighbour, so prefer one unlikely to fail with the member. */
   function waysTo({ details: target }: Slot) {
     const ways = running().flatMap(({ details: { container, networks, labels } }) => {
       const address = target.networks.find(({ name }) => networks.some((own) => own.name === name))?.address;
@@ -77,7 +77,7 @@ export function neighboursIn(view: View, engine: Engine, manager: Manager): Neig
         ({ File }) => posix.resolve('/', File?.Name ?? '') === path,
       );
       if (config !== undefined) return manager.config(config.ConfigID);
-      // The manager never gives a secret away.
+      // The manager never reveals secrets, so read it from a neighbour that mounts the same one.
       const secret = secretsOf(slot).find((one) => one.path === path);
       for (const other of running()) {
         const same = secretsOf(other).find(({ id }) => id === secret?.id);

@@ -3,14 +3,14 @@ import type { ContainerDetails } from '../types.ts';
 import type { Node, SwarmState, Task } from './manager.ts';
 import { detailsOf, networksOf, nodeName, type Placed, serviceLabel, taskLabel, taskName } from './task.ts';
 
-/** One replica of a service. Its tasks come and go; it has the name that stays, `shop_db.1`, and is its newest task. */
+/** One replica of a service, represented by its newest task. Its name (`shop_db.1`) stays when tasks are replaced. */
 export type Slot = {
   readonly details: ContainerDetails;
-  /** Absent while no manager has told of it. */
+  /** undefined until a manager has reported the task. */
   readonly task: Task | undefined;
-  /** Its node's engine is connected. */
+  /** True if paws-top is connected to the engine of the slot's node. */
   readonly near: boolean;
-  /** Swarm runs it, or has a task ready to take its place. */
+  /** True if Swarm is running the task or has a replacement ready. */
   readonly wanted: boolean;
 };
 
@@ -19,7 +19,7 @@ type Candidate = { readonly details: ContainerDetails; readonly placed: Placed |
 export const isTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 
-/** `containers`: those of tasks, from the engines that are connected. `blind`: why no manager tells how things are now. */
+/** Merges the connected engines' task containers with the manager's state. `blind` is why that state is stale, or null. */
 export function slotsOf(containers: readonly ContainerDetails[], state: SwarmState, blind: string | null): Slot[] {
   const services = new Map(state.services.map((service) => [service.ID, service]));
   const nodes = new Map(state.nodes.map((node) => [node.ID, node]));
@@ -49,7 +49,7 @@ const madeAt = ({ placed, details: { container } }: Candidate): number =>
   placed === undefined ? (container.startedAt ?? container.finishedAt ?? 0) : Date.parse(placed.task.CreatedAt);
 
 function slotOf(name: string, newestFirst: readonly Candidate[], blind: string | null): Slot {
-  // Swarm makes the successor at once and starts it later: until then, how the last one ended is the news.
+  // Swarm creates a replacement immediately but starts it later; until then, show how the previous task ended.
   const shown = (newestFirst.find(({ details }) => details.container.state !== 'created') ??
     newestFirst[0]) as Candidate;
   const { details, placed, near } = shown;
@@ -86,7 +86,7 @@ function slotOf(name: string, newestFirst: readonly Candidate[], blind: string |
 
 type Networks = ContainerDetails['networks'];
 
-/** The address of a task that has ended may be another's by now. */
+/** Adds the manager's aliases. Drops the address of an exited task, since it may have been reassigned. */
 const withNames = (own: Networks, told: Networks, state: string): Networks =>
   own.map((network) => ({
     ...network,
@@ -94,7 +94,7 @@ const withNames = (own: Networks, told: Networks, state: string): Networks =>
     aliases: told.find(({ name }) => name === network.name)?.aliases ?? network.aliases,
   }));
 
-/** Why no task starts. `last`: the node that it ran on. */
+/** Explains why no task can start. `last` is the node that the previous task ran on. */
 function hindrance(waiting: readonly Candidate[], last: Node | undefined): Notice | null {
   const why = waiting.map(({ placed }) => placed?.task.Status.Err).find(Boolean);
   if (why === undefined) return null;

@@ -9,8 +9,8 @@ import { serviceLabel } from './task.ts';
 import { type View, viewOf } from './view.ts';
 
 /**
- * An engine, or several that were joined, with the tasks of all nodes of its swarm: one container for each slot. What is no task
- * passes as it is. `nodes`: the single engines behind it.
+ * Wraps a single or multi-host engine so that it lists the tasks of all swarm nodes, as one container per slot. Other
+ * containers pass through unchanged. `nodes` returns the underlying single engines.
  */
 export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
   const manager = managerAmong(nodes);
@@ -20,7 +20,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
 
   async function dial(name: string, port: number) {
     const slot = await view.find(name);
-    // A neighbour would wait for an answer from a dead address.
+    // Fail early: a neighbour would hang while connecting to the address of a stopped task.
     if (slot === undefined || (!slot.near && slot.details.container.state !== 'running'))
       throw new StackError('not-running', `${name} does not run`);
     return slot.near ? forwarder(engine, slot.details.container.id, forwardCommand(port)) : neighbours.dial(slot, port);
@@ -40,7 +40,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
         }
         if ((state !== 'running' && state !== 'paused') || (slot !== undefined && !neighbours.canDial(slot)))
           return null;
-        // By name, so that the same listener leads to its successor.
+        // Key the tunnel by slot name, so that the same listener reaches the replacement task.
         return { via: 'exec', host: '127.0.0.1', port: await tunnelTo(swarm, name, port, () => dial(name, port)) };
       },
     },
@@ -54,7 +54,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     peers: async (container) => (far(container.id) ? [] : engine.peers(container)),
     async readFile(id, path) {
       const slot = await view.find(id);
-      // Of a task on its own node too: Docker 20.10 hands out only the empty file that a secret is mounted on.
+      // Also needed on connected nodes: Docker 20.10 returns only the empty file on which a secret is mounted.
       const given = slot === undefined ? null : await neighbours.readFile(slot, path);
       if (given === null && slot?.near === false) throw new StackError('rejected', `${path} is on another node`);
       return given ?? engine.readFile(slot?.details.container.id ?? id, path);
@@ -96,7 +96,7 @@ function refusal(slot: Slot | undefined, deed: string): string | null {
   return staysAway ? `Swarm would not replace ${name}: its restart condition is ${condition}` : null;
 }
 
-/** What its own engine knows it by. @throws StackError `precondition` */
+/** Checks that the action is allowed and returns the container's ID on its own engine. @throws StackError `precondition` */
 async function allowed(view: View, reference: string, deed: string): Promise<string> {
   const slot = await view.find(reference);
   const why = refusal(slot, deed);
@@ -104,7 +104,7 @@ async function allowed(view: View, reference: string, deed: string): Promise<str
   return slot?.details.container.id ?? reference;
 }
 
-/** Starting is left to Swarm: a task's container that we started again would run beside its successor, on the same data. */
+/** Leaves starting to Swarm: a restarted task container would run alongside its replacement on the same data. */
 function controlOf(control: Control, view: View): Control {
   const guarded =
     <Rest extends readonly unknown[], T>(deed: string, call: (id: string, ...rest: Rest) => Promise<T>) =>

@@ -2,7 +2,7 @@ import { toDetails } from '../details.ts';
 import type { ContainerDetails } from '../types.ts';
 import type { Image, Node, Service, Task } from './manager.ts';
 
-/** A task with what it belongs to. */
+/** A task with its service, node and image. */
 export type Placed = {
   readonly task: Task;
   readonly service: Service;
@@ -13,7 +13,7 @@ export type Placed = {
 export const taskLabel = 'com.docker.swarm.task.name';
 export const serviceLabel = 'com.docker.swarm.service.name';
 
-/** `shop_db.1.k3x…`, which its container is called too. */
+/** Returns the task's name (`shop_db.1.k3x…`), which is also the name of its container. */
 export const taskName = ({ task, service }: Placed): string =>
   `${service.Spec.Name}.${task.Slot ?? task.NodeID}.${task.ID}`;
 
@@ -30,14 +30,14 @@ function stateOf({ Status: { State, ContainerStatus } }: Task): string {
   return ['complete', 'shutdown', 'failed', 'orphaned', 'remove'].includes(State) ? 'exited' : 'created';
 }
 
-/** The container of a task on a node whose engine can't be asked, as far as the manager knows it. */
+/** Builds container details from the manager's data, for a task on a node whose engine is not connected. */
 export function detailsOf(placed: Placed): ContainerDetails {
   const { task, service, node, image } = placed;
   const { Status, Spec } = task;
   const [spec, made] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
   const id = Status.ContainerStatus?.ContainerID || task.ID;
   const HostIp = node && addressOf(node);
-  // Only those of `mode: host`: the routing mesh hands a connection to any of the replicas.
+  // Only `mode: host` ports are used, because the routing mesh sends a connection to an arbitrary replica.
   const published = (HostIp ? (Status.PortStatus?.Ports ?? []) : []).map(({ TargetPort, Protocol, PublishedPort }) => [
     `${TargetPort}/${Protocol}`,
     [{ HostIp, HostPort: `${PublishedPort}` }],
@@ -63,7 +63,7 @@ export function detailsOf(placed: Placed): ContainerDetails {
   return { ...details, networks: networksOf(placed) };
 }
 
-/** With every name that Swarm's DNS has for it, and the virtual address of its service. */
+/** Returns the task's networks. The aliases include all its Swarm DNS names and the service's virtual IP. */
 export function networksOf(placed: Placed): ContainerDetails['networks'] {
   const { task, service } = placed;
   const bare = (cidr: string | undefined): string | null => cidr?.replace(/\/\d+$/, '') ?? null;
@@ -77,7 +77,7 @@ export function networksOf(placed: Placed): ContainerDetails['networks'] {
     });
 }
 
-/** The manager keeps templates as they were written; the node fills them in. */
+/** Expands Swarm templates, which the manager stores unexpanded and the node normally fills in. */
 function filled(text: string, placed: Placed): string {
   const { task, service, node } = placed;
   const values: Readonly<Record<string, string | number | undefined>> = {

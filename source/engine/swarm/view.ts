@@ -3,23 +3,23 @@ import type { ContainerDetails, Engine } from '../types.ts';
 import { type Manager, noState } from './manager.ts';
 import { isTask, type Slot, slotsOf } from './slots.ts';
 
-/** The slots of a swarm, from what its manager and the connected engines said last. */
+/** The slots of a swarm, based on the latest responses of the manager and the connected engines. */
 export type View = Pick<Engine, 'list' | 'inspect'> & {
   slots(): readonly Slot[];
-  /** By its name, or the id of its container. */
+  /** Looks up a slot by name or container ID. */
   slot(reference: string): Slot | undefined;
-  /** The same for who has not listed anything yet. */
+  /** Like `slot`, but first lists the containers if the data is missing or stale. */
   find(reference: string): Promise<Slot | undefined>;
-  /** Whether a container is that of a task, also of one that has been replaced. */
+  /** Whether a container belongs to a task, including one that has been replaced. */
   hadTask(id: string): boolean;
   forget(id: string): void;
-  /** Asks the manager. One that does not answer is told of in the slots. */
+  /** Queries the manager. If it does not respond, the slots get a notice. */
   refresh(): Promise<void>;
 };
 
 const freshMs = 1_500;
 
-/** `isConnected`: whether a node's engine is behind `engine`. */
+/** Creates the view. `isConnected` returns whether `engine` includes the given node's engine. */
 export function viewOf(engine: Engine, manager: Manager, isConnected: (nodeId: string | undefined) => boolean): View {
   let containers: Map<string, ContainerDetails> | null = null;
   let state = noState;
@@ -60,13 +60,13 @@ export function viewOf(engine: Engine, manager: Manager, isConnected: (nodeId: s
   }
 
   async function find(reference: string): Promise<Slot | undefined> {
-    // A manager that hangs must not hold up what is asked of a node.
+    // Skip the refresh if the manager is hanging, so that it does not delay requests to a node.
     if (containers === null || (blind === null && performance.now() - askedAt > freshMs && asking === null))
       await list();
     return slot(reference);
   }
 
-  /** A task that has been replaced is gone, though Swarm keeps its container for a while. */
+  /** Returns null for a replaced task, even though Swarm keeps its container for a while. */
   async function inspect(reference: string): Promise<ContainerDetails | null> {
     const known = await find(reference);
     if (known !== undefined && !known.near && !isConnected(known.task?.NodeID)) return known.details;

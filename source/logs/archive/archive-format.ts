@@ -1,46 +1,46 @@
 import { stampReader } from '../stamp.ts';
 import type { LineKind, Moment } from '../types.ts';
 
-/** The stream that a file of an archive belongs to. */
+/** Identifies the log stream that an archive file belongs to. */
 export type Archived = { readonly service: string; readonly container: string };
 
-/** A file of an archive, as its name tells of it. */
+/** An archive file, as described by its file name. */
 export type ArchiveFile = {
   readonly name: string;
   readonly service: string;
-  /** Of its first line, epoch ms. */
+  /** The time of the file's first line, in epoch ms. */
   readonly startedAt: number;
-  /** Which of several that began in the same millisecond. */
+  /** Distinguishes files that started in the same millisecond. */
   readonly copy: number;
 };
 
 const namePattern = /^(.+)\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z(?:-(\d+))?\.log\.gz$/;
 
-/** `redis1.20261123T211057.123Z.log.gz`. A service is a label that anybody may have set: it leads to no other directory. */
+/** Builds a name like `redis1.20261123T211057.123Z.log.gz`. The service is untrusted and sanitized against path traversal. */
 export function archiveName(service: string, startedAt: number, copy: number): string {
   const start = new Date(startedAt).toISOString().replace(/[-:]/g, '');
   const name = service.replace(/[^\w.-]|^\./g, '_').slice(0, 100) || '_';
   return `${name}.${start}${copy === 0 ? '' : `-${copy}`}.log.gz`;
 }
 
-/** null: no file of an archive. */
+/** Returns null if the name is not that of an archive file. */
 export function parseArchiveName(name: string): ArchiveFile | null {
   const [, service, year, month, day, hour, minute, second, copy = '0'] = namePattern.exec(name) ?? [];
   const startedAt = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   return service === undefined || Number.isNaN(startedAt) ? null : { name, service, startedAt, copy: Number(copy) };
 }
 
-/** Oldest first. */
+/** Sorts archive files oldest first. */
 export function byStart(a: ArchiveFile, b: ArchiveFile): number {
   return a.startedAt - b.startedAt || a.copy - b.copy || (a.name < b.name ? -1 : 1);
 }
 
-/** The first line of every file: what its name has no room for. */
+/** Formats the header line of an archive file, which holds the details that do not fit in the file name. */
 export function headLine({ service, container }: Archived): string {
   return `# paws-top archive 1 ${JSON.stringify({ service, container })}\n`;
 }
 
-/** null: it does not begin as a file of an archive does. */
+/** Returns null if the line is not an archive header. */
 export function parseHeadLine(line: string): Archived | null {
   if (!line.startsWith('# paws-top archive 1 {')) return null;
   try {
@@ -54,7 +54,7 @@ export function parseHeadLine(line: string): Archived | null {
 let stampedSecond = Number.NaN;
 let stampedText = '';
 
-/** `2026-11-23T21:10:57.123456789Z`. */
+/** Formats a timestamp as `2026-11-23T21:10:57.123456789Z`. */
 export function stampText({ ms, ns }: Moment): string {
   const second = Math.floor(ms / 1_000);
   if (second !== stampedSecond) {
@@ -64,7 +64,7 @@ export function stampText({ ms, ns }: Moment): string {
   return `${stampedText}${String((ms - second * 1_000) * 1_000_000 + ns).padStart(9, '0')}Z`;
 }
 
-/** Takes lines of an archive apart, `2026-11-23T21:10:57.123456789Z out text`; calls nothing for one that is none. */
+/** Returns a parser for archive lines (`2026-11-23T21:10:57.123456789Z out text`). Malformed lines are skipped. */
 export function archivedLineReader(
   found: (at: Moment, kind: LineKind, text: Uint8Array) => void,
 ): (bytes: Uint8Array, from: number, to: number) => void {
@@ -77,5 +77,5 @@ export function archivedLineReader(
     found({ ms: stamp.ms, ns: stamp.ns }, kind, bytes.subarray(at + kind.length + 1, to));
   };
 }
-/** By their first byte. */
+/** Line kinds, keyed by their first byte. */
 const kinds: Readonly<Record<number, LineKind>> = { 111: 'out', 101: 'err', 110: 'note' };

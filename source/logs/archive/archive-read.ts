@@ -13,18 +13,18 @@ import {
   parseHeadLine,
 } from './archive-format.ts';
 
-/** The files of one container, oldest first. */
+/** The archive files of one container, oldest first. */
 export type ArchivedSource = Archived & { readonly files: readonly ArchiveFile[] };
 
 export type Archive = {
   readonly dir: string;
-  /** By service, then container. */
+  /** Sorted by service, then by container. */
   readonly sources: readonly ArchivedSource[];
-  /** Files in the directory that are not of an archive. */
+  /** Names of the files in the directory that are not log archive files. */
   readonly foreign: readonly string[];
 };
 
-/** What is in a directory. Throws StackError `precondition` when it cannot be read. */
+/** Lists the log archive in a directory. Throws StackError `precondition` if the directory cannot be read. */
 export async function openArchive(dir: string): Promise<Archive> {
   const entries = await readdir(dir, { withFileTypes: true }).catch((cause: unknown) => {
     throw new StackError('precondition', `${dir} cannot be read; name a directory that --archive has written`, {
@@ -51,7 +51,7 @@ export async function openArchive(dir: string): Promise<Archive> {
   return { dir, sources: ordered, foreign: foreign.sort() };
 }
 
-/** null where it is none of ours; its writer may have been killed before anything of it had reached the disk. */
+/** Reads a file's header. null: not an archive file. 'nothing': empty, e.g. the writer was killed before its first flush. */
 async function headOf(path: string): Promise<Archived | null | 'nothing'> {
   let archived: Archived | null | 'nothing' = 'nothing';
   const trouble = await readLines(path, (bytes, from, to) => {
@@ -64,26 +64,26 @@ async function headOf(path: string): Promise<Archived | null | 'nothing'> {
 export type ReadOptions = {
   readonly dir: string;
   readonly files: readonly ArchiveFile[];
-  /** Nothing before. */
+  /** Skips lines older than this. */
   readonly since: Moment | null;
-  /** Only so many, the last ones; null: all. */
+  /** Reads only the last N lines; null reads all. */
   readonly tail: number | null;
   readonly line: (at: Moment, kind: LineKind, text: Uint8Array) => void;
-  /** Called after each chunk; resolves when more is wanted. */
+  /** Backpressure: awaited after each chunk, resolves when the consumer can take more. */
   readonly ready: () => Promise<void>;
-  /** One line about a file that cannot be read to its end. */
+  /** Prints a one-line warning about a file that cannot be read to its end. */
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 };
 
-/** Reads the lines of one source as they were written, oldest first. */
+/** Reads the archived lines of one container in the order they were written, oldest first. */
 export async function readArchived(options: ReadOptions): Promise<void> {
   const { dir, since, tail, line, ready, say, signal } = options;
   const files =
     since === null
       ? options.files
       : options.files.filter((_, index) => {
-          // All of a file is older than the beginning of the next; its own lines may be a little out of order.
+          // A file's lines are all older than the start of the next file, but may be slightly out of order.
           const next = options.files[index + 1];
           return next === undefined || next.startedAt + 1_000 >= since.ms;
         });
@@ -129,12 +129,12 @@ export async function readArchived(options: ReadOptions): Promise<void> {
   }
 }
 
-/** Far above the longest line that is ever written. */
+/** Far larger than the longest line that the archive writer produces. */
 const maxLineBytes = 8 * 2 ** 20;
 
 /**
- * Lines of a compressed file, without their ends, until the callback returns false. A file that was being written when its
- * writer was killed just ends; a last line without its end is none. Resolves with what is wrong with the file, or null.
+ * Calls `line` for each line of a gzip file, without the newline, until it returns false. A file truncated by a killed
+ * writer is not an error; an unterminated last line is ignored. Resolves with the read error's message, or null.
  */
 async function readLines(
   path: string,

@@ -8,31 +8,30 @@ import { type Archived, archiveName, byStart, headLine, parseArchiveName, stampT
 
 export type ArchiveOptions = {
   readonly dir: string;
-  /** Bytes that its files may take together. */
+  /** Maximum total size of the archive files, in bytes. */
   readonly limit: number;
-  /** Who a source is. */
+  /** Returns the service and container for a source index. */
   readonly sourceOf: (source: number) => Archived;
-  /** One line about what was removed to stay below the limit. */
+  /** Prints a one-line notice about files that were removed to stay below the limit. */
   readonly say: (line: string) => void;
-  /** A file is ended after so many bytes of lines, or so many ms. Defaults: 8 MiB, 1 h. */
+  /** A file is rotated after this many uncompressed bytes or this many ms. Defaults: 8 MiB, 1 h. */
   readonly rotateBytes?: number;
   readonly rotateMs?: number;
   readonly now?: () => number;
 };
 
 export type ArchiveWriter = {
-  /** Copies the line. Returns false when files are behind: `written` resolves when they no longer are. */
+  /** Copies the line. Returns false if the write backlog is full; `written` resolves once it has drained. */
   add(line: Line): boolean;
   written(): Promise<void>;
   /**
-   * Brings everything so far into the files, so that it survives the end of this process, ends those that are full, and
-   * removes the oldest beyond the limit. To be called once a second.
+   * Writes all buffered lines to disk so that they survive a process exit, rotates the files that are due, and removes
+   * the oldest files beyond the size limit. Call it once per second.
    */
   flush(): Promise<void>;
   close(): Promise<void>;
 };
 
-/** A file that is being written. */
 type Current = {
   readonly name: string;
   readonly gzip: Gzip;
@@ -42,21 +41,21 @@ type Current = {
 
 type Stream = {
   readonly archived: Archived;
-  /** Lines as they will be written, from 0 to `used`. */
+  /** Formatted lines waiting to be written, in bytes 0 to `used`. */
   pending: Buffer;
   used: number;
-  /** Of the first of them, epoch ms. */
+  /** Timestamp of the first pending line, in epoch ms. */
   pendingSince: number;
   current: Current | null;
-  /** Bytes of lines in the current file. */
+  /** Uncompressed bytes written to the current file. */
   raw: number;
 };
 
 const pendingBytes = 64 * 1024;
-/** Bytes that wait for a disk before no more is taken. */
+/** Size of the write backlog at which `add` signals backpressure. */
 const mostBehind = 8 * 2 ** 20;
 
-/** Writes lines into compressed files, one after the other for each source; the directory is made. */
+/** Creates the directory and returns a writer that stores each source's lines in a series of gzip files. */
 export async function openArchiveWriter(options: ArchiveOptions): Promise<ArchiveWriter> {
   const { dir, limit, sourceOf, say, rotateBytes = 8 * 2 ** 20, rotateMs = 3_600_000, now = Date.now } = options;
   const streams = new Map<number, Stream>();
@@ -65,7 +64,7 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
   let work: Promise<void> = Promise.resolve();
   await mkdir(dir, { recursive: true, mode: 0o700 });
 
-  /** Small enough that what may not be removed leaves room for the rest. */
+  /** The rotation size: small enough that the open files, which cannot be pruned, leave room for the closed ones. */
   const mostRaw = () => Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * streams.size)));
 
   function streamOf(source: number): Stream {
@@ -94,7 +93,7 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
     return behind < mostBehind;
   }
 
-  /** What was said comes out of `written`, `flush` and `close`. */
+  /** Queues a write step. The first error is stored and later thrown by `written`, `flush` and `close`. */
   function then(step: () => Promise<void>): Promise<void> {
     work = work.then(step).catch((error: unknown) => {
       failure ??= error;
@@ -102,7 +101,7 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
     return work;
   }
 
-  /** Hands pending lines over to be compressed. */
+  /** Queues the stream's pending lines for compression. */
   function hand(stream: Stream): void {
     if (stream.used === 0) return;
     const bytes = stream.pending.subarray(0, stream.used);

@@ -1,40 +1,40 @@
 import type { SharedLines } from '../types.ts';
 
-/** What the searching thread is asked, and what it answers. One job at a time. */
+/** The protocol between the main thread and the search worker. One job runs at a time. */
 
-/** Where each thread writes what the other looks at while a job runs: an Int32Array of `controls.length`. */
+/** Indexes into the shared Int32Array (size `controls.length`) through which the threads communicate during a job. */
 export const controls = {
-  /** Counts up when what is being done is no longer wanted. Written by the one who asks. */
+  /** Incremented by the main thread to cancel the current job. */
   generation: 0,
-  /** The line that is being tested, from 1 on; 0: not begun; -1: done. Written by the one who searches. */
+  /** Written by the worker: the 1-based number of the line being tested; 0: not started; -1: done. */
   line: 1,
   length: 2,
 } as const;
 
 export type Control = Int32Array<SharedArrayBuffer>;
 
-/** By line: not tested, perhaps because it was moved meanwhile; tested, and not found; found. */
+/** Result per line. `none`: not tested, e.g. because the text was moved meanwhile; `miss`: no match; `hit`: match. */
 export const verdict = { none: 0, miss: 1, hit: 2 } as const;
 
-/** As `new RegExp` takes it. */
+/** The arguments for `new RegExp`. */
 export type Expression = { readonly source: string; readonly flags: string };
 
 export type Marks = readonly (readonly [number, number])[];
 
-/** What a thread is given once, to work on lines of a buffer. Jobs and answers are written here, so that none leaves garbage. */
+/** Shared memory, sent to a worker once, for searching a log buffer. Holding jobs and results here avoids garbage. */
 export type Desk = {
   readonly lines: Omit<SharedLines, 'chunks'>;
-  /** To be tested, and the verdict on each. */
+  /** The slots to test; `verdicts` receives the result for each. */
   readonly slots: Int32Array<SharedArrayBuffer>;
   readonly verdicts: Uint8Array<SharedArrayBuffer>;
 };
 
 export type Work =
   | {
-      /** The first `count` on the desk. */
+      /** Tests the first `count` slots in the shared workspace. */
       readonly kind: 'slots';
       readonly count: number;
-      /** What the thread has not been told yet; null: it has its desk. */
+      /** The workspace and chunks that the worker has not received yet. null if it already has the workspace. */
       readonly desk: Desk | null;
       readonly chunks: readonly SharedArrayBuffer[];
     }
@@ -43,10 +43,10 @@ export type Work =
 
 export type Job = { readonly generation: number; readonly expression: Expression; readonly work: Work };
 
-/** Why there is no answer. `cannot`: the expression is too large, or runs out of memory on a line. */
+/** Why a job failed. `cannot`: the regular expression is too large, or runs out of memory on a line. */
 export type Failure = 'slow' | 'cannot' | 'superseded' | 'closed';
 
-/** How it is told. */
+/** The user-facing message for each failure. */
 export const troubles: Record<Failure, string> = {
   slow: 'takes too long on a line',
   cannot: 'needs too much memory',
@@ -54,7 +54,7 @@ export const troubles: Record<Failure, string> = {
   closed: 'was ended',
 };
 
-/** `tested`, `verdicts`: may be fewer than what was asked: the rest is to be asked again. */
+/** `tested` and `verdicts` may cover fewer lines than requested; the caller must resubmit the rest. */
 export type Answer =
   | { readonly kind: 'tested'; readonly count: number }
   | { readonly kind: 'verdicts'; readonly verdicts: Uint8Array }

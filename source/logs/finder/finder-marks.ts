@@ -1,20 +1,20 @@
 import type { Marks } from './finder-jobs.ts';
 
-/** Texts on screen, with room for some screens back and forth. */
+/** Enough for the texts on screen plus a few screens of scrolling in each direction. */
 const kept = 1000;
 
-/** Marks of the present search by text. What is not known is asked for. */
+/** Caches the match ranges of the current search by text, and queues cache misses for the worker. */
 export type MarkCache = {
-  /** null: not known; it waits to be asked. */
+  /** Returns null on a cache miss and queues the text. */
   get(text: string): Marks | null;
-  /** Texts that wait. They do so no longer. */
+  /** Removes and returns the queued texts. */
   take(): readonly string[];
   put(texts: readonly string[], marks: readonly Marks[]): void;
   clear(): void;
 };
 
 export function createMarkCache(): MarkCache {
-  /** null: asked for. The oldest first. */
+  /** Oldest first. null: requested but not computed yet. */
   const known = new Map<string, Marks | null>();
   let waiting: string[] = [];
   return {
@@ -30,7 +30,7 @@ export function createMarkCache(): MarkCache {
       return null;
     },
     take() {
-      // Those that were pushed out meanwhile are no longer on screen.
+      // Texts that were evicted in the meantime are no longer on screen.
       const texts = waiting.filter((text) => known.has(text));
       waiting = [];
       return texts;

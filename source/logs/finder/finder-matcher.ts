@@ -3,20 +3,20 @@ import { type Expression, troubles, verdict } from './finder-jobs.ts';
 import { parsePattern } from './finder-pattern.ts';
 import { createThread } from './finder-thread.ts';
 
-/** Code units sent at once, about: the thread has little memory. */
+/** Approximate number of UTF-16 code units sent per job, because the worker has little memory. */
 const batchLength = 1_000_000;
 
-/** An expression that is tested in another thread, so that none can hang the process. */
+/** Runs a regular expression in a worker thread, so that no pattern can hang the process. */
 export type Matcher = {
-  /** Which texts match, colours left out. Asked again while it works, it answers in turn. */
+  /** Returns for each text whether it matches, ignoring colour codes. Concurrent calls are queued. */
   test(texts: readonly string[]): Promise<readonly boolean[]>;
   close(): void;
 };
 
 /**
- * For what is not in a buffer. A pattern all in lower case matches any case, as in the search on the screen. Throws a
- * StackError `usage` when it is no expression; `test` rejects with one of `timeout` when a line takes more than a second,
- * `rejected` when the expression cannot be used, `closed` after `close`.
+ * Creates a matcher for texts that are not in a log buffer. An all-lowercase pattern is case-insensitive, as in the UI
+ * search. Throws StackError `usage` for an invalid pattern. `test` rejects with `timeout` if a line takes more than a
+ * second, with `rejected` if the expression cannot be run, and with `closed` after `close`.
  */
 export function createMatcher(pattern: string): Matcher {
   const expression = parsePattern(pattern);

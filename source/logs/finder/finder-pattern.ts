@@ -1,11 +1,11 @@
 import type { Expression } from './finder-jobs.ts';
 
-/** What is upper case without meaning a letter: `\S`, `\x4A`, `\cJ`, names of groups. */
+/** Regex syntax in which uppercase is not a literal letter: `\S`, `\x4A`, `\cJ` and group names. */
 const notLetters = /\\(?:x[\da-f]{2}|u[\da-f]{4}|c[a-z]|k<\w*>|.)|\(\?<\w+>/gis;
 
 /**
- * What is typed, as an expression, or why it is none. All in lower case, it matches any case. Without the flags `u` and `v`:
- * with them `\-`, `\"` and a bare `{`, as in `{"level"`, are errors, and what is typed into a log comes from grep and JSON.
+ * Parses a search pattern or returns why it is invalid. An all-lowercase pattern is case-insensitive. The `u` and `v`
+ * flags are not set: they reject `\-`, `\"` and a bare `{` (as in `{"level"`), which users bring from grep and JSON.
  */
 export function parsePattern(pattern: string): Expression | { readonly trouble: string } {
   const flags = /\p{Lu}/u.test(pattern.replace(notLetters, '')) ? '' : 'i';

@@ -1,10 +1,10 @@
-/** Slots that wait to be tested, the newest first. */
+/** Slots waiting to be searched. The newest lines are taken first. */
 export type SlotQueue = {
-  /** In the order of their lines, the newest last; newer than what is in it. */
+  /** Adds slots, given oldest first. They must be newer than the slots already queued. */
   push(slots: Int32Array): void;
-  /** Fills `into`, the newest first; those that are not wanted are forgotten. Returns the part that was filled. */
+  /** Fills `into`, newest first, and discards slots that fail `isWanted`. Returns the filled part. */
   take<Slots extends Int32Array>(into: Slots, isWanted: (slot: number) => boolean): Slots;
-  /** Those of the last `take` that are to be taken again, in its order. */
+  /** Requeues slots from the last `take`, given in the order it returned them. */
   putBack(slots: Int32Array): void;
   clear(): void;
   readonly length: number;
@@ -12,7 +12,7 @@ export type SlotQueue = {
 
 export function createSlotQueue(): SlotQueue {
   const parts: Int32Array[] = [];
-  /** How many parts lie below what was taken last: it goes back there, under what came since. */
+  /** Stack depth after the last `take`. `putBack` inserts there, below anything pushed since. */
   let below = 0;
   let length = 0;
   return {

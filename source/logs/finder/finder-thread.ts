@@ -1,22 +1,22 @@
 import { Worker } from 'node:worker_threads';
 import { type Answer, type Control, controls, type Expression, type Work } from './finder-jobs.ts';
 
-/** How long one line may take: until it is given up; and until it is ended when its answer is no longer wanted. */
+/** Timeout for matching one line: for a current job, and for a job that has been superseded. */
 const lineMs = { wanted: 1000, superseded: 250 };
-/** A thread that has not begun by then never will. */
+/** A worker that has not started the job by then is considered hung. */
 const startMs = 10_000;
 const lookMs = 50;
 
-/** A thread that tests texts. It starts with the first job and is replaced when it hangs. */
+/** The search worker. It is started by the first job and replaced if it hangs. */
 export type Thread = {
-  /** One job at a time. `fresh`: the thread knows nothing of earlier jobs. Never rejects. */
+  /** Runs one job at a time and never rejects. `fresh` is true if the worker is new and has no state from earlier jobs. */
   ask(expression: Expression, makeWork: (fresh: boolean) => Work): Promise<Answer>;
-  /** What it does is no longer wanted: it answers at its next line, whatever it has. */
+  /** Cancels the current job. The worker returns its partial results before it tests the next line. */
   supersede(): void;
   close(): void;
 };
 
-/** `keepsAlive`: the process does not end while an answer is awaited. */
+/** If `keepsAlive` is true, a pending job keeps the process from exiting. */
 export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): Thread {
   const control: Control = new Int32Array(new SharedArrayBuffer(controls.length * 4));
   let worker: Worker | null = null;
@@ -40,7 +40,7 @@ export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): 
     answer({ kind: 'failed', failure });
   }
 
-  /** Looks whether it gets on. Only time in which nothing moved counts, so a slow machine is not taken for a hang. */
+  /** Watchdog for the worker. Only time without progress counts, so a slow machine is not mistaken for a hang. */
   function watchLine(): NodeJS.Timeout {
     let seen = 0;
     let since = performance.now();
@@ -56,7 +56,7 @@ export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): 
 
   function start(): Worker {
     const started = startWorker(control);
-    // What one that was given up still says is not meant for the next.
+    // Ignore late events from an abandoned worker; they must not affect its replacement.
     const ended = () => worker === started && abandon('cannot');
     started.on('message', (given: Answer) => worker === started && answer(given));
     started.on('error', ended);
@@ -91,13 +91,13 @@ export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): 
 }
 
 function startWorker(control: Control): Worker {
-  // Beside this module in the bundle as in the source.
+  // The worker file is next to this module, both in the bundle and in the source tree.
   const name = import.meta.url.endsWith('.ts') ? './finder-worker.ts' : './finder-worker.js';
   const worker = new Worker(new URL(name, import.meta.url), {
     name: 'finder',
     workerData: control,
     resourceLimits: { maxOldGenerationSizeMb: 32, maxYoungGenerationSizeMb: 4 },
-    // It has nothing to say on the screen, and needs none of the process's flags or secrets.
+    // The worker must not write to the terminal, and needs none of the process's flags or secrets.
     stdout: true,
     stderr: true,
     execArgv: [],

@@ -1,20 +1,20 @@
 import { verdict } from './finder-jobs.ts';
 
-/** What is known of lines, by slot. It holds for the line that was in the slot when it was sent, none other. */
+/** Search results by slot. A result is valid only for the line that occupied the slot when it was sent to the worker. */
 export type Verdicts = {
   isHit(slot: number): boolean;
-  /** There is a line, and it is not tested. */
+  /** Whether the slot holds a line that has not been tested yet. */
   isWanted(slot: number): boolean;
-  /** These are about to be tested. */
+  /** Records which lines occupy these slots as they are sent to the worker. */
   sent(slots: Int32Array): void;
-  /** Verdicts on the first `count` that were sent. Returns the slots without one: those after, and what was moved while it was read. */
+  /** Stores the results of the first `count` slots sent. Returns the untested slots: the rest, and any moved while read. */
   put(slots: Int32Array, given: Uint8Array, count: number): Int32Array;
-  /** Of lines that are still kept. */
+  /** Counts only lines that are still in the buffer. */
   count(): { readonly hits: number; readonly tested: number };
   clear(): void;
 };
 
-/** `seq`: that of `SharedLines`. A line that falls out loses it, so nobody need tell. `most`: how many are sent at once. */
+/** `seq` comes from `SharedLines`. Eviction resets a line's seq, which invalidates its result without a notification. */
 export function createVerdicts(seq: Float64Array, most: number): Verdicts {
   const verdicts = new Uint8Array(seq.length);
   const testedAs = new Float64Array(seq.length);

@@ -11,11 +11,11 @@ import {
   type Work,
 } from './finder-jobs.ts';
 
-/** The searching thread: the only place where an expression meets a text. Nothing here outlives a job but the expression. */
+/** The search worker, the only place where a user's regex is run. Only the compiled regex is cached between jobs. */
 
-/** It answers after so many ms with what it has, so that hits show while the rest is searched. */
+/** The worker returns partial results after this many ms, so that matches appear while the search continues. */
 const sliceMs = 25;
-/** A shown text with more marks than this is no longer told apart by them. */
+/** Maximum highlights per displayed text; more would not help the reader. */
 const mostMarks = 500;
 
 const control = workerData as Control;
@@ -28,7 +28,7 @@ parentPort?.on('message', (job: Job) => {
   try {
     answer = run(job);
   } catch {
-    // What an expression throws when it is used: too large to compile, or its stack is full.
+    // A regex throws on use if it is too large to compile or overflows its stack.
     answer = { kind: 'failed', failure: 'cannot' };
   }
   Atomics.store(control, controls.line, -1);
@@ -64,11 +64,11 @@ function testSlots(expression: RegExp, work: Work & { kind: 'slots' }, isWanted:
   return done;
 }
 
-/** A copy of a line's text; null when it was moved while it was copied. Whether it is another line now, the asker sees. */
+/** Copies a line's text, or returns null if it moved during the copy. The main thread checks whether the slot was reused. */
 function textOf(lines: Desk['lines'], slot: number): string | null {
   const index = Atomics.load(lines.chunk, slot);
   const offset = Atomics.load(lines.offset, slot);
-  if (offset < 0) return null; // it is being moved
+  if (offset < 0) return null; // the text is being moved
   const text = chunks[index]?.toString('utf8', offset, offset + Atomics.load(lines.length, slot));
   const stays = Atomics.load(lines.chunk, slot) === index && Atomics.load(lines.offset, slot) === offset;
   return text !== undefined && stays ? text : null;

@@ -6,9 +6,9 @@ import { createSlotQueue } from './finder-queue.ts';
 import { createThread } from './finder-thread.ts';
 import { createVerdicts } from './finder-verdicts.ts';
 
-/** Lines in one job at most. The thread answers sooner with a part of them. */
+/** Maximum lines per job. The worker may return early with only some of them tested. */
 const sliceLines = 32_768;
-/** How often it tells how far it is; a search that takes less is told of once, complete with the marks of its frame. */
+/** Interval between progress notifications. A faster search notifies once, with its frame's highlights included. */
 const progressMs = 100;
 
 type Running = {
@@ -19,8 +19,8 @@ type Running = {
 };
 
 /**
- * Searches what a buffer keeps, in a thread that the first search starts. One job at a time; a new search ends what the last
- * one was at. It never keeps the process alive.
+ * Searches a log buffer in a worker thread that is started by the first search. One job runs at a time, and a new
+ * search cancels the previous one. The worker never keeps the process alive.
  */
 export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt' | 'version'>): Finder {
   const { shared } = buffer;
@@ -29,16 +29,16 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
   const marks = createMarkCache();
   const verdicts = createVerdicts(shared.seq, sliceLines);
   const listeners = new Set<() => void>();
-  /** All slots in order, and those of the job at hand. */
+  /** Scratch arrays: all slots in sort order, and the slots of the current job. */
   const all = new Int32Array(shared.seq.length);
   const taken = new Int32Array(sliceLines);
-  /** What the thread at work was given; null: nothing yet. Another thread has another desk: one that was given up may still write on its own. */
+  /** The current worker's workspace; null if not sent yet. Never reused, because an abandoned worker may still write to it. */
   let desk: Desk | null = null;
-  /** Chunks that the thread knows. */
+  /** Number of chunks already sent to the worker. */
   let toldChunks = 0;
   let running: Running | null = null;
   let atWork = false;
-  /** What is told of the search, until it or the buffer changes. */
+  /** The cached `state`, valid until the search or the buffer changes. */
   let told: { readonly state: Search; readonly version: number } | null = null;
   let noticedAt = 0;
 
@@ -54,14 +54,14 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
     queue.push(all.subarray(0, size));
   }
 
-  /** Works from the end of this turn on, so that all marks of a frame go in one job. */
+  /** Runs the queued jobs. Starts in a microtask, so that all highlight requests of one frame go into one job. */
   async function work(): Promise<void> {
     if (atWork) return;
     atWork = true;
     await Promise.resolve();
     for (;;) {
       if (running === null || running.expression === null || running.trouble !== null) break;
-      // What is taken here is of this search: nobody can begin another before it is asked.
+      // These texts belong to the current search: no other search can start before the job is submitted.
       const texts = marks.take();
       if (texts.length > 0) await markTexts(running, running.expression, texts);
       else {
@@ -112,7 +112,7 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
     begin({ ...search, trouble: troubles[failure] });
   }
 
-  /** What is known and waits is of another search. */
+  /** Switches to `search` and discards the results and queues of the previous search. */
   function begin(search: Running | null): void {
     running = search;
     told = null;
@@ -123,7 +123,7 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
 
   return {
     search(pattern) {
-      // A search for nothing finds nothing; one that goes on need not begin again.
+      // An empty pattern clears the search. An unchanged pattern does not restart it.
       const wanted = pattern === '' ? null : pattern;
       if (wanted === (running?.pattern ?? null) && (running?.trouble ?? null) === null) return;
       thread.supersede();
@@ -156,7 +156,7 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
     test(slots) {
       if (running === null || running.trouble !== null) return;
       queue.push(slots);
-      // Where lines come faster than they can be tested, most of those that wait have long fallen out.
+      // If lines arrive faster than they can be tested, most queued slots have already been evicted.
       if (queue.length > 2 * shared.seq.length) queueAll();
       void work();
     },

@@ -1,36 +1,36 @@
 import type { Moment } from '../types.ts';
 
-/** How far a container's log has been handed on, so that reading it again from there doubles nothing and misses nothing. */
+/** Tracks how much of a container's log has been delivered, so that resuming neither duplicates nor misses lines. */
 export type Bookmark = {
-  /** From when on the log is to be read next; null: all that was read the first time. */
+  /** The timestamp to resume from. null: repeat the range of the first read. */
   readonly since: Moment | null;
-  /** Nothing has been handed on. */
+  /** True if no line has been delivered yet. */
   readonly isFresh: boolean;
-  /** The newest moment that was handed on. */
+  /** The newest timestamp delivered. */
   readonly newest: Moment | null;
-  /** The log is about to be read again from `since`. */
+  /** Call before reading the log again from `since`. */
   rewind(): void;
-  /** Whether a line is new; if so it counts as handed on. */
+  /** Returns whether the line is new, and if so records it as delivered. */
   take(at: Moment): boolean;
 };
 
-/** How far back reading begins again at least, ms: lines of stdout and stderr are stamped before they are put in a row. */
+/** Minimum overlap when resuming, because the engine timestamps stdout and stderr lines before it interleaves them. */
 const overlapMs = 1000;
 
 type Mark = { readonly at: Moment; count: number };
 
 /**
- * The engine tells lines of a moment or later, that moment included, always in the same order. So of the lines from a chosen
- * moment on those that were handed on are counted, and when the log is read again from there as many are left out. That holds
- * where lines have the same stamp, and where stderr's come after later ones of stdout. A mark is set where a line is newer
- * than all before, so none before belongs to it; the last but one is used, which is `overlapMs` older than the last. Until
- * there are two, all is read again. Of a log whose last `tail` lines were asked for that would be too much: it is read from the
- * first mark on.
+ * The engine returns the lines at or after a given timestamp, always in the same order. The bookmark therefore counts
+ * the lines delivered since a mark, and skips that many when the log is read again from that mark. This also works when
+ * lines share a timestamp, or when stderr lines arrive after newer stdout lines. A mark is set only on a line newer
+ * than all previous lines, so none of those counts towards it. Reading resumes from the second-to-last mark, which is
+ * at least `overlapMs` older than the last. Until there are two marks the whole log is read again, except with `tail`,
+ * where that would return too much and reading resumes from the first mark.
  */
 export function bookmark(tail = Number.POSITIVE_INFINITY): Bookmark {
   let newest: Moment | null = null;
   let [earlier, later]: [Mark | null, Mark | null] = [null, null];
-  /** Lines handed on, while there is one mark at most. */
+  /** Number of lines delivered while there is at most one mark. */
   let total = 0;
   let toSkip = 0;
   let skipUntil: Moment | null = null;
@@ -53,7 +53,7 @@ export function bookmark(tail = Number.POSITIVE_INFINITY): Bookmark {
     },
     take(at) {
       if (toSkip > 0) {
-        // What is newer was never handed on: the engine has thrown away lines since, and there are fewer to leave out.
+        // A newer line cannot have been delivered: the engine has discarded lines since, so fewer need skipping.
         if (skipUntil !== null && isBefore(skipUntil, at)) toSkip = 0;
         else {
           toSkip--;

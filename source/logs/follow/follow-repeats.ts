@@ -1,19 +1,19 @@
 import type { Moment } from '../types.ts';
 
-/** Lines that are remembered. The engine repeats no more than it read of a file at one go. */
+/** Maximum lines remembered. The engine repeats at most what it read from a file in one pass. */
 const most = 65_536;
 const atFirst = 256;
-/** Bytes of a text at either end. */
+/** Number of bytes hashed at each end of a line. */
 const looked = 24;
 
-/** Tells lines of one output that the engine has sent before in the same stream. */
+/** Returns whether the engine has already sent this line in the same stream. Use one each for stdout and stderr. */
 export type Repeats = (at: Moment, text: Uint8Array) => boolean;
 
 /**
- * Up to Docker 20.10 a reader that has been handed the next file of a rotated log takes it for one that was cut off, since it
- * is shorter than the last one, and reads it from its beginning again (moby daemon/logger/loggerutils/logfile.go, followLogs,
- * handleDecodeErr; `docker logs -f` doubles the same lines). One output's lines are stamped in their order, so one that is
- * not newer than the last is either one of those, stamp and all, or the clock was set back.
+ * In Docker up to 20.10, a log reader that moves to the next file after rotation mistakes the shorter file for a
+ * truncated one and rereads it from the start (moby daemon/logger/loggerutils/logfile.go, followLogs, handleDecodeErr;
+ * `docker logs -f` duplicates the same lines). Timestamps increase within stdout or stderr, so a line that is not newer
+ * than the last one is either such a duplicate, with an identical timestamp, or the clock was set back.
  */
 export function repeatsOf(): Repeats {
   let seen = new Int32Array(atFirst);
@@ -36,17 +36,17 @@ export function repeatsOf(): Repeats {
     const age = at.ms - newest.ms || at.ns - newest.ns;
     if (age > 0) repeats = false;
     else if (repeats || seen.subarray(0, count).includes(mark)) {
-      // The last of them may have a stamp and a text that an honest line has too.
+      // Stop at the last duplicate: a new line may have the same timestamp and text.
       repeats = age < 0;
       return true;
-    } else if (age < 0) count = 0; // so that what comes now is not looked for line by line
+    } else if (age < 0) count = 0; // clock set back: forget the hashes, to avoid a search for each line
     newest = at;
     remember(mark);
     return false;
   };
 }
 
-/** Of the stamp and of the text's ends, where numbers of lines stand. */
+/** Hashes the timestamp and both ends of the text, where sequence numbers usually appear. */
 function markOf({ ms, ns }: Moment, text: Uint8Array): number {
   const { length } = text;
   let mark = (Math.imul(ms % 0x7fffffff, 31) + ns) ^ length;

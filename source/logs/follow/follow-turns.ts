@@ -1,9 +1,8 @@
-/** What can be held up: a stream. */
 export type Flow = { pause(): void; resume(): void };
 
 /**
- * Sees to it that keys are answered while logs pour in: all streams together may hand on so many bytes, then they wait until
- * the event loop has come round, and go on one after the other.
+ * Keeps the keyboard responsive during a log flood. All streams share a byte budget per event loop iteration. Once it
+ * is spent, streams are paused and then resumed one per iteration.
  */
 export type Turns = { taken(flow: Flow, bytes: number): void };
 

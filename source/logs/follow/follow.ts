@@ -7,28 +7,29 @@ import { bookmark, isBefore } from './follow-bookmark.ts';
 import { repeatsOf } from './follow-repeats.ts';
 import type { Flow, Turns } from './follow-turns.ts';
 
-/** The moment of the entry that a line belongs to; see entries.ts. */
+/** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
 export type Tracker = (text: Uint8Array, at: Moment) => Moment;
 
-/** Which lines are read the first time. */
+/** The range of lines requested by the first read. */
 export type First = { readonly tail?: number; readonly since?: Moment; readonly until?: Moment };
 
 export type Follower = {
   /**
-   * Reads on after what was read before: once, or until the container ends. Resolves when the stream has ended, or with the
-   * signal; throws StackError when it could not be opened or broke. What it had read of a line is then read again next time.
+   * Resumes reading the log, either once or until the container exits. Resolves when the stream ends or the signal
+   * aborts. Throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next
+   * time.
    */
   attach(engine: Engine, options: { readonly follow: boolean; readonly signal: AbortSignal }): Promise<void>;
-  /** Brings no more lines while it is on. */
+  /** Pauses (true) or resumes (false) the delivery of lines. */
   hold(on: boolean): void;
-  /** The newest moment that was handed on. */
+  /** The newest timestamp delivered. */
   readonly newest: Moment | null;
 };
 
 type Options = {
-  /** Container's id. */
+  /** The container ID. */
   readonly id: string;
-  /** Source's index. */
+  /** The index of the log source. */
   readonly source: number;
   readonly first: First;
   readonly sink: Sink;
@@ -37,10 +38,10 @@ type Options = {
   readonly now: () => number;
 };
 
-/** Hands on each line of a container once, however often its stream ends or breaks. */
+/** Delivers each log line of a container exactly once, however often the stream ends or breaks. */
 export function followContainer({ id, source, first, sink, tracker, turns, now }: Options): Follower {
   const place = bookmark(first.tail);
-  /** The first line that was handed on, where a tail begins. */
+  /** The first line delivered, which marks the start of the tail. */
   let head: { readonly at: Moment; readonly text: Buffer } | null = null;
   let held = false;
   let flow: Flow | null = null;
@@ -66,21 +67,21 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
       throw error;
     }
     if (signal.aborted) {
-      // Somebody else may be reading on from the same place already.
+      // Another `attach` call may already be reading from the same position.
       opened.stream.on('error', () => {}).destroy();
       return;
     }
     place.rewind();
-    // Podman 4.3 and 5.4 stamp whole seconds: read again from that of a tail's first line, the lines before it come too.
+    // Podman 4.3 and 5.4 timestamp in whole seconds, so resuming at a tail's first line also returns earlier lines.
     let sought = opened.stampsParts && first.tail !== undefined ? head : null;
     const isRepeated = { out: repeatsOf(), err: repeatsOf() };
     const lines = assembler({
       ...opened,
       now,
       written(kind, at, text, cut) {
-        // Podman stamps what it has read at once with one time, and reads its files in another way.
+        // Not for Podman, which gives all lines of one read the same timestamp and reads its files differently.
         if (!opened.stampsParts && isRepeated[kind](at, text)) return;
-        // Swarm's logs of a task take no `until`.
+        // Swarm's task logs do not support `until`.
         if (first.until !== undefined && isBefore(first.until, at)) return;
         if (sought !== null && !isBefore(sought.at, at) && !sought.text.equals(text)) return;
         sought = null;
@@ -106,7 +107,7 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
         },
         signal,
       );
-      // The end of what is followed may be that of the engine: all else that it has is read next time.
+      // A followed stream may end because the engine stopped, so leave a partial line for the next read.
       lines.end(!follow && !signal.aborted);
     } finally {
       if (flow === gate) flow = null;
@@ -126,13 +127,13 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
   };
 }
 
-/** Docker and Podman take a moment as seconds and nanoseconds with a dot between. */
+/** Formats a timestamp as `seconds.nanoseconds`, the form that Docker and Podman accept. */
 function engineTime({ ms, ns }: Moment): string {
   const seconds = Math.floor(ms / 1000);
   return `${seconds}.${String((ms - seconds * 1000) * 1e6 + ns).padStart(9, '0')}`;
 }
 
-/** By data events: asynchronous iteration costs more than all that is done with a line. */
+/** Consumes the stream with 'data' events, because async iteration costs more than all the processing of a line. */
 function drain(stream: Readable, push: (chunk: Buffer) => void, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const stop = (): void => {
@@ -150,6 +151,6 @@ function drain(stream: Readable, push: (chunk: Buffer) => void, signal: AbortSig
     signal.addEventListener('abort', stop, { once: true });
     stream.on('data', push);
     stream.on('end', () => done(resolve));
-    stream.on('close', () => broken()); // says nothing after a proper end
+    stream.on('close', () => broken()); // no effect after a normal end
   });
 }

@@ -2,22 +2,22 @@ import type { EngineEvent } from '../../engine/types.ts';
 import type { Line, Moment, Sink } from '../types.ts';
 import { isBefore } from './follow-bookmark.ts';
 
-/** Lines of our own among those of a container: that it ended, that it is there again. */
+/** Inserts paws-top's own notes into a container's log, e.g. that the container exited or restarted. */
 export type Notes = {
-  /** The sink for the container's lines. */
+  /** The sink that the container's lines must pass through. */
   readonly sink: Sink;
   tell(text: string, at: Moment): void;
   /**
-   * It runs again since `at`. Its first lines may be older than the event that says so, so the note waits for the first that is
-   * newer than its end, and stands before it; not for long, since it may have nothing to say.
+   * Notes a restart at `at`. The first log lines may predate the start event, so the note is held back and inserted
+   * before the first line that is newer than the exit. The wait is short, because the container may log nothing.
    */
   began(text: string, at: Moment): void;
   ended(text: string, at: Moment): void;
-  /** Notes made while it is not followed wait until it is again. */
+  /** Sets whether the container is followed. Notes made while it is not are queued until it is followed again. */
   follow(on: boolean): void;
 };
 
-/** A busy engine hands on what was written this much later. */
+/** How long to wait for the first line: a busy engine can deliver output this late. */
 const firstLineMs = 2_000;
 const mostKept = 100;
 
@@ -71,17 +71,17 @@ export function notesOf({ source, sink, after }: Options): Notes {
   };
 }
 
-/** When the engine says that it happened: its fractions of a millisecond are kept as far as a number holds them. */
+/** Converts an engine event time, keeping the fraction of a millisecond as far as floating point allows. */
 export function momentOf(epochMs: number): Moment {
   const ms = Math.floor(epochMs);
   return { ms, ns: Math.round((epochMs - ms) * 1e6) % 1_000_000 };
 }
 
-/** `killed`, `exited (3)`. `before`: what was told of the container since it started. */
+/** Describes an exit, e.g. `killed` or `exited (3)`. `before` holds the container's events and signals since it started. */
 export function endOf(event: EngineEvent, before: ReadonlySet<string>): string {
   if (before.has('oom')) return 'killed: out of memory';
   if (before.has('SIGKILL')) return 'killed';
-  return exited(event.attributes.exitCode ?? event.attributes.containerExitCode); // the latter is Podman's
+  return exited(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the second name
 }
 
 export function exited(code: string | number | null | undefined): string {

@@ -6,22 +6,22 @@ import { type First, type Follower, followContainer, type Tracker } from './foll
 import type { Turns } from './follow-turns.ts';
 import { endOf, exited, momentOf, notesOf } from './following-notes.ts';
 
-/** One source as it is followed: its container comes and goes, and may be another one under the same name. */
+/** Follows one log source while its container stops, restarts or is recreated under the same name. */
 export type Track = {
   readonly source: Source;
   readonly state: SourceState['state'];
-  /** Why its log can't be read though the engine answers; null where it can. */
+  /** Why the log cannot be read although the engine is reachable; null if it can be read. */
   readonly trouble: string | null;
-  /** The engine has said no to reading its log: it has no more to tell, for as long as that is so. */
+  /** True while the engine rejects requests for this log, so that no more lines are to be expected. */
   readonly refused: boolean;
   readonly id: string;
-  /** As it was found: what no event has told is told now. */
+  /** Updates the state from a container listing, and adds notes for restarts and exits that no event reported. */
   found(details: ContainerDetails): void;
-  /** What has happened to its container, or to the one that takes its place. */
+  /** Handles an engine event for this container or its replacement. */
   happened(event: EngineEvent): void;
-  /** Reads on from where it left off, until the signal, and without `follow` until the end. Never throws. */
+  /** Resumes reading until the signal aborts or, without `follow`, until the log ends. Never throws. */
   pump(engine: Engine, signal: AbortSignal): Promise<void>;
-  /** The engine does not answer. */
+  /** Marks the source as lost because the engine is unreachable. */
   lose(): void;
   hold(on: boolean): void;
 };
@@ -29,7 +29,7 @@ export type Track = {
 export type TrackOptions = {
   readonly follow: boolean;
   readonly first: () => First;
-  /** The source's name, which changes when its service is scaled up. */
+  /** Returns the source's name, which changes when its service is scaled up. */
   readonly name: () => string;
   readonly sink: Sink;
   readonly tracker: () => Tracker;
@@ -39,34 +39,34 @@ export type TrackOptions = {
   readonly changed: () => void;
 };
 
-/** A log that ends at once, or can't be read, is tried again so much later, twice that, and so on. */
+/** Initial retry delay for a log that ends immediately or cannot be read. It doubles with each attempt. */
 const shortestWaitMs = 50;
 const longestWaitMs = 5_000;
-/** A log that has brought nothing new for so long has been read. */
+/** The existing log counts as fully read once no line has arrived for this long. */
 const quietMs = 100;
-/** How long the log of a container that was replaced may take to end by itself. */
+/** How long to wait for a replaced container's log stream to end before aborting it. */
 const oldLogMs = 2_000;
 
 export function createTrack(source: Source, details: ContainerDetails, options: TrackOptions): Track {
   const { follow, first, tracker, turns, now, after, changed } = options;
   const notes = notesOf({ source: source.index, sink: options.sink, after });
-  /** Signals and the like, since it started. */
+  /** SIGKILL and OOM events since the container started. */
   const told = new Set<string>();
   let { id } = details.container;
   let running = isRunning(details);
-  /** When it was last started, as far as known; later than its end where that is all that is. 0: never. */
+  /** Last start time in epoch ms, or the finish time if only that is known. 0: never started. */
   let startedAt = details.container.startedAt ?? details.container.finishedAt ?? 0;
   let state: Track['state'] = 'waiting';
   let trouble: string | null = null;
   let refused = false;
   let follower: Follower | null = null;
-  /** A container whose start was seen while following: all it has written is new, however late we come. */
+  /** The ID of a container that started while being followed. All its output is new, so it is read from the beginning. */
   let fresh: string | null = null;
   let attached: AbortController | null = null;
   let held = false;
   let pumps = false;
   let stopOld = () => {};
-  /** Counts up whenever an event has told something about it: an answer that was asked for before is then out of date. */
+  /** Incremented on every container update, so that the result of an earlier inspect call can be discarded as stale. */
   let version = 0;
   let woken = Promise.withResolvers<void>();
 
@@ -83,7 +83,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     woken = Promise.withResolvers();
   }
 
-  /** Another container has its name now: its log is another one. The old one's may still be on its way. */
+  /** Switches to a new container with the same name. The old container's last lines may still be in transit. */
   function replace(by: string): void {
     id = by;
     follower = null;
@@ -129,7 +129,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     wake();
   }
 
-  /** Resolves after so long, with the signal, or when something has happened to the container. */
+  /** Resolves after `ms`, when the signal aborts, or when the container's state is updated. */
   async function wait(signal: AbortSignal, ms?: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const stop = () => resolve();
@@ -141,14 +141,14 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     cancel();
   }
 
-  /** Says that it follows, once what was there has been read. Returns how to leave off. */
+  /** Sets the state to 'following' once the existing log has been read. Returns a function that cancels the check. */
   function watchReading(current: Follower): () => void {
     const began = now();
     let seen = current.newest;
     let cancel = after(quietMs, look);
     function look(): void {
       const { newest } = current;
-      // What is held brings nothing new, and has not been read for that.
+      // A paused stream delivers no lines either, but that does not mean it has been read.
       if (held || (newest !== seen && newest !== null && newest.ms < began)) {
         seen = newest;
         cancel = after(quietMs, look);
@@ -167,7 +167,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     }
   }
 
-  /** Whether it runs, when its log has ended although no event has said that it does not. */
+  /** Checks whether the container still runs, after its log has ended without an exit event. */
   async function lookAgain(engine: Engine): Promise<void> {
     const asked = version;
     const details = await engine.inspect(id);
@@ -192,7 +192,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
       const current = follower;
       const live = follow && running;
       const began = now();
-      // What was refused before says so until it is not: it does not change at each attempt.
+      // Keep reporting the previous error during a retry, so that the state does not flap.
       set(trouble === null ? 'reading' : 'lost', trouble);
       try {
         await read(engine, current, live, signal);
@@ -201,7 +201,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
         if (live && follower === current) await lookAgain(engine);
         if (now() - began > 1000) waitMs = shortestWaitMs;
         else if (live && running) waitMs = await later(waitMs, signal);
-        if (live || follower !== current) continue; // what it wrote last is read once more when it has ended
+        if (live || follower !== current) continue; // after an exit, read once more to get the last lines
         set('waiting');
       } catch (error) {
         if (signal.aborted) break;

@@ -11,32 +11,32 @@ import { readingTurns } from './follow-turns.ts';
 import { createTrack, type Track } from './following-track.ts';
 
 export type FollowingOptions = {
-  /** Opened at the first choice, and anew whenever it is lost. */
+  /** Connects to the engine. Called on the first `choose`, and again whenever the connection is lost. */
   readonly connect: () => Promise<Engine>;
-  /** As discovery takes it: null is the stack with the most members. Asked whenever sources are looked for. */
+  /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
   readonly sink: Sink;
-  /** Lines that are kept of all sources: no more of the past is read than is of use. */
+  /** Total number of lines retained for all sources. It limits how much history is read. */
   readonly bound: number;
-  /** Lines of the past of each source; by `bound` and the number of sources when left out. */
+  /** Lines of history to read per source. Default: derived from `bound` and the number of sources. */
   readonly tail?: number;
-  /** Only what is as new as this, perhaps another moment for each container's name, and not newer than that. */
+  /** `since` and `until` limit the time range. `since` may be a function of the container name. */
   readonly since?: Moment | ((container: string) => Moment);
   readonly until?: Moment;
-  /** Goes on with what comes; else each source is read once. Default: true. */
+  /** Whether to keep streaming new lines; if false, each source is read once. Default: true. */
   readonly follow?: boolean;
-  /** Epoch ms. */
+  /** Returns the current time in epoch ms. */
   readonly now: () => number;
   readonly after: (ms: number, callback: () => void) => () => void;
 };
 
-/** As the headless command needs it as well. */
+/** `Following` plus the controls that the non-interactive `logs` command needs. */
 export type Reading = Following & {
-  /** A source brings no more lines while this is on. */
+  /** Pauses (true) or resumes (false) a source. */
   hold(source: number, on: boolean): void;
-  /** The engine says no to reading this source's log. */
+  /** Whether the engine rejects requests for this source's log. */
   refuses(source: number): boolean;
-  /** All that was chosen has been read to its end; never while it follows. */
+  /** Resolves when all selected sources have been read to the end. Never resolves in follow mode. */
   readonly done: Promise<void>;
 };
 
@@ -44,13 +44,13 @@ const retryMs = [250, 500, 1_000, 2_000];
 const heartbeatMs = 5_000;
 const leastTail = 1_000;
 
-/** Follows the logs of a stack's containers into one sink, whatever becomes of the containers and of the engine. */
+/** Streams the logs of a stack's containers into one sink, across container restarts and lost engine connections. */
 export function createFollowing(options: FollowingOptions): Reading {
   const { connect, project, sink, bound, since, until, follow = true, after } = options;
   const stopping = new AbortController();
   const listeners = new Set<() => void>();
   const tracks = new Map<string, Track>();
-  /** What reads a track now, or did last. */
+  /** The current or most recent read loop of each track. */
   const pumps = new Map<Track, { readonly leave: AbortController; ended: Promise<void> }>();
   const known = new Map<string, ContainerDetails>();
   const unsure = new Set<string>();
@@ -59,7 +59,7 @@ export function createFollowing(options: FollowingOptions): Reading {
   let session: { readonly engine: Engine; readonly signal: AbortSignal } | null = null;
   let begun = false;
   let chosen: readonly string[] | null = null;
-  /** By index. A source gets a replica's name when its service is scaled up, and keeps it. */
+  /** The sources by index. A source gets a replica name when its service is scaled up, and keeps it. */
   let named: readonly Source[] = [];
   let problem: string | null = null;
   let sources: readonly SourceState[] | null = null;
@@ -81,7 +81,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     };
   }
 
-  /** Everything that belongs to the stack is a source; two containers of one name are an old one and its successor. */
+  /** Makes each container of the stack a source. Two containers with the same name are an old one and its replacement. */
   function takeUp(touched: ReadonlySet<string> | null): void {
     const { containers } = chooseStack([...known.values()], project());
     const found = containers
@@ -122,7 +122,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     );
   }
 
-  /** Reads what is chosen and is not read yet, and leaves the rest off. */
+  /** Starts reading the selected sources that are not being read yet, and stops reading the deselected ones. */
   function start(): void {
     for (const track of tracks.values()) {
       const pump = pumps.get(track);
@@ -157,12 +157,12 @@ export function createFollowing(options: FollowingOptions): Reading {
     }
   }
 
-  /** Lives as long as the event stream does. The list is taken after the stream stands, so nothing falls in between. */
+  /** Runs until the event stream ends. Containers are listed after the stream is open, so that no change is missed. */
   async function serve(engine: Engine, stands: () => void): Promise<void> {
     const ended = new AbortController();
     const signal = AbortSignal.any([stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
-    /** Events that came before the list: what they tell may be in it, so it is asked for once more. */
+    /** Containers with events before the listing arrived. The listing may be stale for them, so they are inspected again. */
     const early = new Set<string>();
     let listed = false;
     const stream = (async () => {
@@ -189,11 +189,11 @@ export function createFollowing(options: FollowingOptions): Reading {
       session = null;
       ended.abort();
       for (const { leave } of pumps.values()) leave.abort();
-      stream.catch(() => {}); // its end has been told by the race
+      stream.catch(() => {}); // the race above has already reported the error
     }
   }
 
-  /** A start may be that of a container that was not there before, a rename make one known by another name. */
+  /** Handles an engine event. A start may introduce a new container, and a rename may give one a different name. */
   async function happened(engine: Engine, event: EngineEvent): Promise<void> {
     const { action, containerId } = event;
     const comes = action === 'create' || action === 'rename' || action === 'start';
@@ -206,7 +206,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     else if (track !== undefined && (action === 'start' || track.id === containerId)) track.happened(event);
   }
 
-  /** What could not be inspected is inspected again with the next heartbeat. */
+  /** Refreshes a container's details. A failed inspect call is retried on the next heartbeat. */
   async function inspect(engine: Engine, id: string): Promise<void> {
     unsure.delete(id);
     try {
@@ -278,7 +278,7 @@ export function createFollowing(options: FollowingOptions): Reading {
   };
 }
 
-/** Which of two containers of the same name is the one that counts. */
+/** Ranks containers with the same name: a running one wins, otherwise the one that started last. */
 function rank({ container }: ContainerDetails): number {
   return container.state === 'running' || container.state === 'paused' ? Number.MAX_VALUE : (container.startedAt ?? 0);
 }

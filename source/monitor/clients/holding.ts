@@ -10,7 +10,7 @@ import { systems } from '../../systems/systems.ts';
 import { containersByAddress, ownAddresses, programsBehind, wayAt } from './names.ts';
 import { createPrograms } from './programs.ts';
 
-/** Who led before, and who leads now. `ways`: those of before, since a container that has ended has neither address nor port. */
+/** A leader change. `ways` holds the endpoints from before it, because a stopped container has no address or port. */
 export type Moved = {
   readonly system: Name;
   readonly from: string;
@@ -27,13 +27,13 @@ export type Ground = {
 
 export type Located = {
   readonly stranded: readonly Stranded[];
-  /** The clients that have a connection to the new leader. */
+  /** The clients that are connected to the new leader. */
   readonly following: readonly Pick<Stranded, 'client' | 'system' | 'leader'>[];
 };
 
 const deadlineMs = 500;
 
-/** What a member or the engine does not answer is not known; a mistake of ours is thrown on. */
+/** A catch handler that returns a fallback if a member or the engine fails (StackError), and rethrows other errors. */
 export const unanswered =
   <T>(instead: T) =>
   (error: unknown): T => {
@@ -41,16 +41,16 @@ export const unanswered =
     throw error;
   };
 
-/** Looks at who holds on to whom. */
+/** Finds stranded clients by checking which client is connected to which member. */
 export function createHolding() {
   const programs = createPrograms({ catchesBrief: true });
 
-  /** Containers of the stack that are no members, and programs of this machine, each with whom it talks to. */
+  /** Lists the stack's non-member containers and the local programs, each with its peer addresses. */
   async function clientsOf({ engine, snapshot, details }: Ground, isMeant: (peer: string) => boolean) {
     const boxes = snapshot.containers.flatMap((box) => {
       const { id, role, network } = box;
       const pid = details.find(({ container }) => container.id === id)?.pid ?? null;
-      // One without a network of its own has the sockets of all that it shares one with.
+      // Skip containers without their own network namespace: they list the sockets of all that share it.
       const isClient =
         (role === null || role === 'backend') && pid !== null && !/^(host$|container:)/.test(network ?? '');
       return isClient ? [{ id, pid, client: displayName(box) }] : [];
@@ -73,8 +73,8 @@ export function createHolding() {
   }
 
   /**
-   * Who holds connections to a member that led before, and none to the one that leads now: its pool keeps dead ones, or it knows
-   * no other. Whoever has found the new leader may read from the old one.
+   * Finds clients that are connected to a former leader but not to the current one, because their pool keeps stale
+   * connections or they know no other address. A client that has found the new leader may still read from the old one.
    */
   async function locate(moved: readonly Moved[], ground: Ground): Promise<Located> {
     const own = ownAddresses();
@@ -89,7 +89,7 @@ export function createHolding() {
     };
     const clients = await clientsOf(ground, (peer) => moved.some((move) => at(move, peer) !== undefined));
     const stranded = moved.flatMap((move) => {
-      // Containers of one service have one name, and each follows or does not.
+      // Containers of one service share a name, but each is checked separately.
       const held = clients.flatMap(({ client, peers }) => {
         const members = peers.map((peer) => at(move, peer));
         return members.includes(move.to) ? [] : members.filter((name) => name === move.from).map(() => client);
@@ -110,7 +110,7 @@ export function createHolding() {
     locate,
     stranded: async (moved: readonly Moved[], ground: Ground) => (await locate(moved, ground)).stranded,
 
-    /** The same, with who of them tries to write there. */
+    /** Returns the stranded clients, with `writes` set on those that try to write to the former leader. */
     async withWrites(stranded: readonly Stranded[], ground: Ground): Promise<readonly Stranded[]> {
       const own = ownAddresses();
       const byAddress = containersByAddress(ground.details);
@@ -135,7 +135,7 @@ export function createHolding() {
       return (await Promise.all(each)).flat();
     },
 
-    /** Whether its member has led a short while ago, before we watched. */
+    /** Whether the client's member was the leader shortly before monitoring began. */
     async hasLed(one: Stranded, ground: Ground): Promise<boolean> {
       const { log, clients } = memberOf(one, ground);
       return (await clients?.())?.hasLed?.(one, ground.snapshot, log).catch(unanswered(false)) ?? false;

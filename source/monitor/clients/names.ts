@@ -7,7 +7,7 @@ import type { Access, ContainerDetails } from '../../engine/types.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 
-/** What containers are called, by their addresses. */
+/** Maps IP addresses to container display names. */
 export function containersByAddress(containers: readonly ContainerDetails[]): ReadonlyMap<string, string> {
   const all = withReplicaNames(containers).flatMap(({ container, networks }) =>
     networks
@@ -17,11 +17,11 @@ export function containersByAddress(containers: readonly ContainerDetails[]): Re
   return new Map([...Map.groupBy(all, ({ at }) => at)].map(([at, of]) => [at, list(of.map(({ name }) => name))]));
 }
 
-/** Those that it has on the networks of containers too: who comes by a published port seems to come from there. */
+/** Returns this host's IP addresses, including container bridges: clients of a published port appear to come from those. */
 export const ownAddresses = (): ReadonlySet<string> =>
   new Set(Object.values(networkInterfaces()).flatMap((cards = []) => cards.map(({ address }) => address)));
 
-/** The member that a connection to a peer leads to: by its own address, or by the port that it publishes here. */
+/** Finds the member that a peer address refers to, by the member's own address or by a port it publishes on this host. */
 export function wayAt(ways: readonly Access[], peer: string, own: ReadonlySet<string>): Access | undefined {
   const host = hostOf(peer);
   const byDoor = ways.find(({ endpoint, postgres }) => {
@@ -37,16 +37,16 @@ export function wayAt(ways: readonly Access[], peer: string, own: ReadonlySet<st
   return ways.find((way) => way.member === member);
 }
 
-/** Whether it comes from where the member runs. */
+/** Whether the session originates inside the member's own container or host. */
 export const isInside = ({ address }: Session): boolean => address === null || /^(127\.|::1$)/.test(address);
 
-/** Two clocks of the kernel, each to a hundredth of a second. */
+/** Tolerance for comparing two kernel clocks that each have a resolution of 10 ms. */
 const slackMs = 20;
 
 /**
- * The programs behind the sessions that come from this machine to one member, by session. Docker passes a published port on over a
- * connection of its own, whose port says nothing: then it is a program that is older than the session and has a connection left.
- * `askedS`: the machine's uptime when the sessions were told.
+ * Maps the IDs of sessions from this machine to one member to the programs that opened them. Docker proxies a published
+ * port over a new connection, which hides the source port. Such a session is matched to a program that is older than it
+ * and has an unmatched connection. `askedS` is the machine's uptime when the sessions were queried.
  */
 export function programsBehind(
   sessions: readonly Session[],

@@ -4,26 +4,26 @@ import { plain } from '../../base/format.ts';
 import { connectionsIn, type Socket, socketsOf } from '../../engine/processes.ts';
 import { readText } from '../../engine/surroundings.ts';
 
-/** A process of this machine. `name`: `node (pid 812)`; `startedS`: seconds after the machine. */
+/** A process on this machine. `name` is like `node (pid 812)`; `startedS` is its start time in seconds after boot. */
 export type Program = { readonly name: string; readonly startedS: number };
 export type ProgramSocket = Socket & { readonly program: Program };
 type Owner = { readonly pid: number; readonly program: Program };
 
 const mostKept = 20_000;
-/** Above this many open files, reading a process's before every sample costs too much. */
+/** Above this many open files, reading a process's file descriptors before every sample is too expensive. */
 const mostFiles = 500;
 const mostServers = 50;
 
 /**
- * Finds this machine's programs behind the connections to some peers: on Linux, and those of other users only as root.
+ * Finds the local programs that own connections to the given peers. Linux only; other users' programs need root.
  *
- * A connection that lasts milliseconds is closed before a search of all processes finds its owner. With `catchesBrief`, the
- * sockets of the likely owners, the programs that listen on a port, are therefore read just before and after the kernel's table.
+ * A connection that lasts milliseconds is closed before a search of all processes finds its owner. With `catchesBrief`,
+ * the sockets of the likely owners (programs that listen on a port) are read just before and after the kernel's table.
  */
 export function createPrograms({
   catchesBrief = false,
 } = {}): (isMeant: (peer: string) => boolean) => Promise<readonly ProgramSocket[]> {
-  /** By inode, so that processes are searched once for a connection; null: no client's. */
+  /** Socket owners cached by inode, so that processes are searched once per connection. null: not a client's socket. */
   let owners = new Map<string, Owner | null>();
   let servers: readonly Owner[] = [];
   return async (isMeant) => {
@@ -50,7 +50,7 @@ export function createPrograms({
   };
 }
 
-/** The lines of /proc/net/tcp in the state LISTEN, 0A. */
+/** Parses the rows of /proc/net/tcp that are in state LISTEN (0A). */
 const listeningIn = (table: string): readonly Pick<Socket, 'uid' | 'inode'>[] =>
   [...table.matchAll(/^ *\d+: \S+ \S+ 0A \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm)].map(([, uid, inode = '']) => ({
     uid: Number(uid),
@@ -63,11 +63,11 @@ function socketsHeldBy(owner: Owner): readonly (readonly [string, Owner])[] {
     const files = readdirSync(folder);
     return files.length > mostFiles ? [] : files.map((fd) => [inodeAt(`${folder}/${fd}`), owner]);
   } catch {
-    return []; // it has exited
+    return []; // the process has exited
   }
 }
 
-// Processes end while they are looked at, and those of others are closed to us: both tell nothing.
+// Errors are ignored: a process may exit while it is read, and other users' processes deny permission.
 const entries = (path: string): Promise<readonly string[]> => readdir(path).catch(() => []);
 
 function linkAt(path: string): string {
@@ -80,14 +80,14 @@ function linkAt(path: string): string {
 
 const inodeAt = (path: string): string => /^socket:\[(\d+)\]$/.exec(linkAt(path))?.[1] ?? '';
 
-/** The newest processes on our own network first, until all are found. */
+/** Searches the processes in our network namespace, newest first, until the owners of all inodes are found. */
 async function ownersOf(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string, Owner | null>> {
   const found = new Map<string, Owner | null>();
   if (inodes.size === 0) return found;
   const pids = (await entries('/proc')).map(Number).filter(Number.isInteger);
   const network = linkAt('/proc/self/ns/net');
   for (const pid of pids.sort((a, b) => b - a)) {
-    // Threads of the kernel have no program.
+    // Kernel threads have no executable.
     if (linkAt(`/proc/${pid}/ns/net`) !== network || linkAt(`/proc/${pid}/exe`) === '') continue;
     const files = await entries(`/proc/${pid}/fd`);
     const own = files.map((fd) => inodeAt(`/proc/${pid}/fd/${fd}`)).filter((inode) => inodes.has(inode));
@@ -98,19 +98,19 @@ async function ownersOf(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string
   return found;
 }
 
-/** null: paws-top, or what passes a published port on. */
+/** Identifies a process. Returns null for paws-top itself and for docker-proxy. */
 function programOf(pid: number): Program | null {
   const stat = readText(`/proc/${pid}/stat`);
   const [command = '', script = ''] = readText(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
-  // By its command line, since Node calls itself MainThread where the kernel keeps a name.
+  // Use the command line, because Node's process name in the kernel is MainThread.
   const name = plain(command.split(' ', 1)[0]?.split('/').at(-1) ?? '').slice(0, 40);
-  // Without flags it keeps the name of Node.
+  // When paws-top runs without flags, its process is still named node.
   const isOurs =
     name === 'paws-top' ||
     script.endsWith('/paws-top') ||
     (script.endsWith('dist/cli.js') && process.argv[1]?.endsWith(script));
   if (stat === null || pid === process.pid || isOurs || name === 'docker-proxy') return null;
-  // The 22nd field, in hundredths of a second; the second, in brackets, may have blanks.
+  // The start time is field 22, in hundredths of a second. Field 2, in parentheses, may contain spaces.
   const started = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
   return { name: `${name} (pid ${pid})`, startedS: Number(started) / 100 };
 }

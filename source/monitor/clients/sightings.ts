@@ -2,12 +2,12 @@ import type { Stranded } from '../../stack/snapshot.ts';
 import { strandedKey } from '../../stack/stranded.ts';
 import type { Located } from './holding.ts';
 
-/** How long a client that connects only briefly is sampled rapidly. ms */
+/** How long to sample rapidly for a client that connects only briefly. */
 export const burstMs = 5_000;
-/** The pause between rapid samples; random, so that they do not keep step with a client's requests. ms */
+/** The pause between rapid samples. It is random, so that the samples do not synchronize with a client's requests. */
 export const burstPauseMs = (): number => 10 + 20 * Math.random();
 
-/** A client that tries each member in turn is seen at the leader at least as often, so this many in a row are no chance. */
+/** A client that tries each member in turn is seen at the leader at least as often, so this many in a row is not chance. */
 const defaultMinSightings = 8;
 const minSpanMs = 1_000;
 
@@ -17,17 +17,17 @@ export const isFollowing = (one: Stranded, following: Located['following']): boo
   following.some((at) => at.client === one.client && at.system === one.system && at.leader === one.leader);
 
 /**
- * Finds stranded clients that most samples miss. A pool that drops its connection after each error, as node-postgres' does, is
- * connected for a few milliseconds per request.
+ * Finds stranded clients that most samples miss. A pool that drops its connection after each error, as node-postgres
+ * does, is connected for only a few milliseconds per request.
  */
 export function createSightings(minSightings = defaultMinSightings) {
   const tallies = new Map<string, Tally>();
   const followers = new Map<string, Located['following'][number]>();
-  /** The keys of the tallies that a sample has missed. */
+  /** The keys of the tallies that were absent from at least one sample. */
   const brief = new Set<string>();
   const isConfirmed = ({ count, first, last }: Tally): boolean => count >= minSightings && last - first >= minSpanMs;
   return {
-    /** Adds a sample, and returns those of its clients that were often at a former leader and never at the current one. */
+    /** Adds a sample. Returns its clients that were seen often at a former leader and never at the current one. */
     add({ stranded, following }: Located, now: number): readonly Stranded[] {
       for (const at of following) followers.set(`${at.system} ${at.leader} ${at.client}`, at);
       for (const one of stranded) {
@@ -41,7 +41,7 @@ export function createSightings(minSightings = defaultMinSightings) {
       }
       return [...tallies.values()].filter((tally) => tally.last === now && isConfirmed(tally)).map(({ one }) => one);
     },
-    /** The clients that come and go, and have not yet been seen often enough. */
+    /** The intermittently connected clients that have not yet been seen often enough. */
     unconfirmed: (): readonly Stranded[] =>
       [...tallies].flatMap(([key, tally]) => (brief.has(key) && !isConfirmed(tally) ? [tally.one] : [])),
   };

@@ -3,7 +3,7 @@ import { type Container, isTunnel } from '../../base/topology.ts';
 import type { Access } from '../../engine/types.ts';
 import type { EngineView } from '../../stack/snapshot.ts';
 
-/** Why a member can't be asked, where it is our own way that is broken: what that answers is not the member's word. */
+/** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
 export type CutOff = (access: Access) => Problem | null;
 
 export const cutOffBy =

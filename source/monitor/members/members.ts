@@ -9,14 +9,14 @@ import type { openProbe, Question } from '../probes.ts';
 import type { CutOff } from './cut-off.ts';
 import { createPoller, type Poller } from './poller.ts';
 
-/** Opens the probe of one system to one member. */
+/** Opens a system's probe for one member. */
 export type OpenProbe = typeof openProbe;
 
-/** By question; the first has the name of the system. */
+/** One poller per query. The first query is named after the system. */
 type Pollers = ReadonlyMap<string, Poller<unknown>>;
 type Entry = { readonly access: Access; readonly key: string; readonly pollers: Pollers };
 
-/** Everybody who is asked, over ways that follow what discovery says. */
+/** Manages the pollers of all members, and updates their connections from discovery results. */
 export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => number, cutOff: CutOff) {
   const entries = new Map<string, Entry>();
   const idOf = (member: Member): string => `${member.system}:${member.name}`;
@@ -51,7 +51,7 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
   };
 
   return {
-    /** Takes over what discovery found: new members are opened, changed ways re-opened, gone ones closed. */
+    /** Applies a discovery result: adds new members, reconnects changed ones and closes removed ones. */
     update(found: readonly Access[]): void {
       const seen = new Set<string>();
       for (const access of found) {
@@ -69,7 +69,7 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
         entries.delete(id);
       }
     },
-    /** Asks all whose container runs. Resolves when everyone has answered or failed. */
+    /** Polls all members whose container is running. Resolves when each has responded or failed. */
     async poll(running: (container: string) => boolean, answered: () => void): Promise<void> {
       const asked: Promise<void>[] = [];
       for (const { access, pollers } of entries.values()) {
@@ -80,7 +80,7 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
       }
       await Promise.all(asked);
     },
-    /** The readings of one system, or null when the stack does not have it. */
+    /** Returns the readings of one system, or null if the stack does not have that system. */
     read(
       system: System,
       members: readonly Member[],
@@ -109,21 +109,21 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
         };
       }) as unknown as Members[System];
     },
-    /** From far away the first answer takes longer than a round. */
+    /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
     isAnyUnheard: (): boolean =>
       [...entries.values()].some(({ pollers }) =>
         [...pollers.values()].some(
           ({ attempts, asking }) => asking && attempts.at === null && attempts.problem === null,
         ),
       ),
-    /** Whether somebody is silent at the end of a tunnel: it may be the tunnel. */
+    /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
         ({ access, pollers }) =>
           isTunnel(access.endpoint?.via) &&
           [...pollers.values()].some(({ attempts, asking }) => asking || attempts.problem?.kind === 'timeout'),
       ),
-    /** When the next reading changes by age alone, epoch ms; null: never. */
+    /** Returns when the next reading changes status purely through age, in epoch ms; null: never. */
     nextChange(at: number, intervalMs: number): number | null {
       const changes = [...entries.values()]
         .flatMap(({ pollers }) => [...pollers.values()])
@@ -139,13 +139,13 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
 
 const lineFirstMs = 100;
 
-/** When ssh ends, all its connections do at once: the loss of the engine is to be known before that of its members. */
+/** Delays failures. When ssh exits, all its connections drop at once, and the engine's loss must be detected first. */
 const failingLate = (probe: Probe<unknown>): Probe<unknown> => ({
   ask: () => probe.ask().catch((error: unknown) => sleep(lineFirstMs).then(() => Promise.reject(error))),
   close: () => probe.close(),
 });
 
-/** A paused container is up: it holds its place and its connections, it only does not answer. */
+/** A paused container counts as up: it keeps its role and its connections, and only fails to respond. */
 export function isUp(container: Container | undefined): boolean {
   return container?.state === 'running' || container?.state === 'paused';
 }

@@ -2,23 +2,23 @@ import { type Problem, toProblem } from '../../base/errors.ts';
 import type { Attempts } from '../../base/reading.ts';
 import type { Probe } from '../../systems/kit/probe.ts';
 
-/** Asks one member again and again; remembers the last good answer and the last failure. */
+/** Polls one member, and remembers its last successful response and its last failure. */
 export type Poller<T> = {
-  /** Asks now. A call while one is under way is dropped, never queued; true when it was asked. */
+  /** Polls now and resolves true. If a poll is already in flight, the call is dropped, not queued, and resolves false. */
   poll(): Promise<boolean>;
   readonly attempts: Attempts<T>;
   readonly asking: boolean;
-  /** Lets the connection go; what was answered is kept. */
+  /** Closes the connection but keeps the last results. */
   close(): void;
 };
 
 const nothing = { value: null, at: null, tookMs: null, problem: null };
 
 /**
- * @param open opens the probe, on first use and whenever it could not be opened before
- * @param now epoch ms
- * @param before what was known of the same member over an earlier way to it
- * @param cutOff why a failure is not the member's
+ * @param open opens the probe on first use, and again after it has failed to open
+ * @param now returns the current time in epoch ms
+ * @param before the member's results from a previous connection
+ * @param cutOff returns the problem if our own tunnel is down, in which case a failure is not the member's
  */
 export function createPoller<T>(
   open: () => Promise<Probe<T>>,
@@ -45,7 +45,7 @@ export function createPoller<T>(
 
   return {
     get attempts() {
-      // Kept: a line may be back before the next poll, and what its end did to a connection is not the member's doing.
+      // Store the problem: the tunnel may recover before the next poll, and its failure is not the member's fault.
       const problem = cutOff();
       if (problem !== null) attempts = { ...attempts, problem };
       return attempts;
@@ -56,7 +56,7 @@ export function createPoller<T>(
     async poll() {
       if (asking || closed) return false;
       asking = true;
-      // The port of a tunnel that is gone may be anybody's by now.
+      // Do not connect to a closed tunnel's port: another process may be using it by now.
       if (cutOff() === null) await ask();
       asking = false;
       return true;

@@ -2,16 +2,16 @@ import { deflate, inflateSync } from 'node:zlib';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { createSnapshotDecoder, createSnapshotEncoder, type Frame } from './snapshot-codec.ts';
 
-/** Snapshots one after the other, each as what has changed since the one before. */
+/** A sequence of snapshots, each stored as a delta from the previous one. */
 export type Group = {
-  /** When each was taken, epoch ms, ascending. */
+  /** The snapshot times in epoch ms, ascending. */
   readonly times: readonly number[];
   add(snapshot: Snapshot): void;
-  /** Forgets what was taken after that moment; nothing can be added any more. */
+  /** Discards the snapshots taken after `at` and closes the group. */
   cut(at: number): void;
-  /** Nothing will be added any more: deflates it, beside the main thread. */
+  /** Closes the group to further additions and compresses it off the main thread. */
   close(): void;
-  /** A way to its snapshots, which keeps those that it has made; what one shares with the one before is the same object. */
+  /** Returns a reader that caches decoded snapshots. Consecutive snapshots share the objects that did not change. */
   open(): (index: number) => Snapshot;
   bytes(): number;
 };
@@ -29,7 +29,7 @@ export function createGroup(): Group {
     const whole = Buffer.concat(content.frames);
     content = { frames: [whole] };
     deflate(whole, (error, packed) => {
-      // Not even that much memory: it stays as it is.
+      // If compression fails for lack of memory, keep the data uncompressed.
       if (error === null) content = { packed };
     });
   }
@@ -46,7 +46,7 @@ export function createGroup(): Group {
     add(snapshot) {
       if (encoder === null || !('frames' in content)) return;
       const { bytes } = encoder.encode(snapshot, times.length === 0);
-      // A frame may lie in a buffer that is larger than it.
+      // Copy the frame, because it may be a view of a larger buffer.
       content.frames.push(Uint8Array.from(bytes));
       length += bytes.length;
       ends.push(length);
@@ -63,7 +63,7 @@ export function createGroup(): Group {
       const made: Snapshot[] = [];
       let all = whole();
       return (index) => {
-        if ((ends[index] ?? 0) > all.length) all = whole(); // more has come since
+        if ((ends[index] ?? 0) > all.length) all = whole(); // frames were added since
         for (let next = made.length; next <= index; next += 1) {
           const frame: Frame = { key: next === 0, bytes: all.subarray(ends[next - 1] ?? 0, ends[next]) };
           made.push(decoder.decode(frame));

@@ -7,24 +7,24 @@ import { changesBetween } from './snapshot-shape.ts';
 
 const minute = 60_000;
 
-/** How finely what is how old is kept; a group is deflated as one. */
+/** The retention tiers: snapshot interval, duration of a group (compressed as a unit) and retention time. */
 const grains = [
   { everyMs: 0, groupMs: minute, keptMs: 10 * minute },
   { everyMs: 10_000, groupMs: 10 * minute, keptMs: 120 * minute },
   { everyMs: minute, groupMs: 60 * minute, keptMs: 1_440 * minute },
 ] as const;
-/** Of snapshots at which a verdict changed, so many in a group beyond the others: one that flickers fills no memory. */
+/** Maximum extra snapshots per group for verdict changes, so that a flapping verdict cannot exhaust memory. */
 const mostChanges = 60;
 
 type Grain = (typeof grains)[number];
 
 /**
- * What the screen has seen, bounded: all of the last ten minutes, of two hours each ten seconds, of a day each minute, and
- * what was seen when the verdict of a system changed. Each grain is kept from the start, so that ageing is forgetting.
+ * A bounded snapshot history: every snapshot for ten minutes, one per ten seconds for two hours, one per minute for a
+ * day, plus those where a verdict changed. Every tier is filled from the start, so ageing only needs to drop old data.
  */
 export function createPast(): Past & {
   keep(snapshot: Snapshot, report: Report): void;
-  /** What it takes in memory. */
+  /** Returns the memory used. */
   bytes(): number;
 } {
   const shelves = grains.map(createShelf);
@@ -32,7 +32,7 @@ export function createPast(): Past & {
   let verdicts = '';
   let opened: { readonly group: Group; readonly snapshot: (index: number) => Snapshot } | null = null;
 
-  /** Nothing but the time differs: something was told within a round. */
+  /** Whether only the time differs from the last snapshot, as happens when an event is published between polls. */
   function isRepeated(snapshot: Snapshot): boolean {
     if (last === null || snapshot.at < last.at || snapshot.at - last.at > snapshot.intervalMs / 2) return false;
     const changes = changesBetween(last, snapshot);
@@ -47,7 +47,7 @@ export function createPast(): Past & {
     keep(snapshot, report) {
       if (isRepeated(snapshot)) return;
       if (last !== null && snapshot.at < last.at) {
-        // By the clock that was put back it has not happened yet, and would stand among what will.
+        // The clock was set back: drop the snapshots now in the future, or they would interleave with new ones.
         for (const shelf of shelves) shelf.cut(snapshot.at);
         opened = null;
       }
@@ -81,10 +81,10 @@ const verdictsOf = (report: Report): string =>
 
 type Place = { readonly group: Group; readonly index: number; readonly at: number };
 
-/** What is kept of one grain, oldest first. */
+/** Stores the snapshots of one retention tier, oldest first. */
 function createShelf({ everyMs, groupMs, keptMs }: Grain) {
   let groups: Group[] = [];
-  /** The group that is open, and which of its kind it is. */
+  /** The open group, and the number of the time interval it covers. */
   let current: { readonly group: Group; readonly number: number; changes: number } | null = null;
   let lastAt = Number.NEGATIVE_INFINITY;
 
@@ -109,7 +109,7 @@ function createShelf({ everyMs, groupMs, keptMs }: Grain) {
       into.group.add(snapshot);
       lastAt = snapshot.at;
     },
-    /** The last one taken before a moment, or also at it. */
+    /** Finds the last snapshot taken before `at`, or exactly at it if `orAt` is set. */
     before(at: number, orAt: boolean): Place | null {
       for (let nth = groups.length - 1; nth >= 0; nth -= 1) {
         const group = groups[nth] as Group;

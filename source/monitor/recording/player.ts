@@ -7,47 +7,47 @@ import { createStore } from '../store.ts';
 import type { History, Past, Travel, View } from '../types.ts';
 
 export type PlayerOptions = {
-  /** For the header. */
+  /** The name shown in the header. */
   readonly name: string;
   readonly past: Past;
-  /** All of the recording, in the order in which they were told. */
+  /** All events of the recording, in the order they were logged. */
   readonly events: readonly StackEvent[];
-  /** The figures up to a moment, epoch ms; asked for once a frame. `finer`: they are known better than they were drawn. */
+  /** Returns the metric history up to `at` (epoch ms), once per frame. `finer` is called when more detail has loaded. */
   readonly historyAt: (at: number, finer: () => void) => History;
-  /** Where it begins, epoch ms, within what was recorded; null: at the beginning. */
+  /** The start position in epoch ms, clamped to the recording; null starts at the beginning. */
   readonly at: number | null;
   readonly speed: number;
-  /** What is to be said of it when it opens, a sentence; left out: nothing. */
+  /** An optional one-sentence warning to show when the recording opens. */
   readonly trouble?: string | undefined;
-  /** Real time, ms, of a clock that nobody sets. */
+  /** A monotonic real-time clock, in ms. */
   readonly clock: { now(): number; after(ms: number, callback: () => void): () => void };
 };
 
 export type Player = Travel & {
-  /** Shows the first frame and plays on from it. */
+  /** Shows the first frame and starts playback. */
   start(): void;
   close(): void;
 };
 
 export const slowest = 0.25;
 export const fastest = 600;
-/** As many frames as an eye follows; a faster recording leaves out what lies between. */
+/** Minimum time per frame, about what the eye can follow. Faster playback skips the snapshots in between. */
 const frameMs = 100;
-/** So long shows what was seen before a gap; a night in which the machine slept is not sat through. */
+/** Maximum time to show the snapshot before a gap, so that playback skips e.g. a night when the machine was suspended. */
 const gapMs = 1_000;
-/** As many as the screen's own log holds. */
+/** The same limit as the live event log. */
 const keptEvents = 2_000;
 
 /**
- * Plays a recording: its time goes on with the real one, times the speed, and a frame is shown when a snapshot is due.
- * Whoever steps stays there; at the end it stays at the last snapshot.
+ * Plays a recording at real time multiplied by the speed, showing a frame whenever a snapshot is due. Stepping pauses
+ * playback, and at the end it stops on the last snapshot.
  */
 export function createPlayer(options: PlayerOptions): Player {
   const { name, past, clock, historyAt } = options;
   const store = createStore();
   const log = createPlayedLog(options.events);
   const clamped = (at: number): number => Math.min(Math.max(at, past.range?.from ?? at), past.range?.to ?? at);
-  /** What shows, and since when in real time it moves; null: it stands. */
+  /** `from` is the displayed recording time; `since` is the real time when playback from it began, or null if paused. */
   let from = clamped(options.at ?? past.range?.from ?? 0);
   let since: number | null = null;
   let speed = within(options.speed);
@@ -58,7 +58,7 @@ export function createPlayer(options: PlayerOptions): Player {
     return since === null ? from : clamped(from + (clock.now() - since) * speed);
   }
 
-  /** Goes there, and on from there or not. */
+  /** Seeks to a time, then plays or pauses. */
   function go(to: number, plays: boolean): void {
     attempt(() => {
       cancel();
@@ -78,11 +78,11 @@ export function createPlayer(options: PlayerOptions): Player {
       cancel = clock.after(Math.max(frameMs, Math.min(gapMs, due)), () => go(next, true));
       return;
     }
-    // A timer may be a moment early.
+    // A timer may fire slightly early.
     cancel = clock.after(Math.max(frameMs, due), () => go(Math.max(at(), next), true));
   }
 
-  /** What can't be read ends nothing: it stops at what was shown last, and says so. */
+  /** Runs a seek. If the recording cannot be read, pauses on the last displayed frame and reports the error. */
   function attempt(move: () => void): void {
     const shown = from;
     try {
@@ -145,15 +145,15 @@ export function createPlayer(options: PlayerOptions): Player {
   };
 }
 
-/** The next power of two, so that any speed comes round to 1 again. */
+/** Steps to the adjacent power of two, so that any speed can get back to 1. */
 const nextSpeed = (speed: number, by: 1 | -1): number =>
   2 ** (by === 1 ? Math.floor(Math.log2(speed)) + 1 : Math.ceil(Math.log2(speed)) - 1);
 
 const within = (speed: number): number => Math.min(Math.max(speed, slowest), fastest);
 
-/** What of a recording's events was known at a moment, and the incidents that were made of them by then. */
+/** Provides the events of a recording that were known at a given time, and the incidents derived from them. */
 function createPlayedLog(recorded: readonly StackEvent[]) {
-  /** They stand in the order in which they were seen; a clock that was set back in between does not change it. */
+  /** Observation times, made non-decreasing so that a clock that was set back does not reorder the events. */
   const moments = recorded.map(seenFrom);
   for (const [index, moment] of moments.entries()) moments[index] = Math.max(moment, moments[index - 1] ?? 0);
   let known = 0;
@@ -178,7 +178,7 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
   };
 }
 
-/** How many of these, which go up, are not after it. */
+/** Counts the times in an ascending list that are at or before `at`. */
 function countUntil(moments: readonly number[], at: number): number {
   let low = 0;
   let high = moments.length;

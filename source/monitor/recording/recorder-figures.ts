@@ -3,12 +3,12 @@ import type { View } from '../types.ts';
 import { keysOf, type MinuteFigures, minuteMs } from './recording-figures.ts';
 
 /**
- * Tells of every minute, when it is over, what the history has of it, so that a graph of a day takes no snapshots later.
- * `take` is given each view, `end` what is left of the last minute.
+ * Emits the metric history of each minute when it ends, so that a 24-hour graph can later be drawn without decoding
+ * snapshots. Call `take` with every view, and `end` to emit the last, partial minute.
  */
 export function createFigureKeeper(tell: (minute: number, kept: MinuteFigures) => void) {
   let latest: View | null = null;
-  /** Who was there when the minute began may have gone since. */
+  /** The metric keys at the start of the minute, since members may have been removed by its end. */
   let present: readonly string[] = [];
 
   function tellUntil({ history }: View, minute: number, until: number): void {
@@ -33,7 +33,7 @@ export function createFigureKeeper(tell: (minute: number, kept: MinuteFigures) =
       if (latest === null || minute !== before) {
         const now = keysOf(view.report);
         present = [...new Set([...present, ...now])];
-        // By a clock that was put back the minute has not been yet.
+        // If the clock was set back, the previous minute has not ended yet.
         if (minute > before) tellUntil(view, before, view.snapshot.at);
         present = now;
       }
@@ -49,5 +49,5 @@ export function createFigureKeeper(tell: (minute: number, kept: MinuteFigures) =
 
 const minuteOf = ({ snapshot }: View): number => Math.floor(snapshot.at / minuteMs);
 
-/** As many digits as a graph can show. */
+/** Rounds to the precision that a graph can show. */
 const rounded = (point: number | null): number | null => (point === null ? null : Number(point.toPrecision(5)));

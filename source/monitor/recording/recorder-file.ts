@@ -4,23 +4,23 @@ import { StackError } from '../../base/errors.ts';
 
 const [closeFile, statFile, writeFile] = [promisify(close), promisify(stat), promisify(write)];
 
-/** So much may wait for a disk that is slow. */
+/** Maximum write backlog for a slow disk. */
 const mostWaiting = 16 * 2 ** 20;
 const lookEveryMs = 1_000;
 
 export type RecorderFile = {
-  /** Bytes given so far. */
+  /** Number of bytes appended so far. */
   readonly bytes: number;
-  /** Whole records only: the file never ends in the middle of one unless the machine does. On the disk a second later. */
+  /** Appends whole records, so only a machine crash can leave a partial one. The data is synced to disk within a second. */
   append(bytes: Uint8Array): void;
-  /** Resolves when everything is on the disk or has failed, which is told. The same for every call. */
+  /** Resolves when all data is on disk or the failure has been reported. Every call returns the same promise. */
   close(): Promise<void>;
 };
 
 /**
- * A new file that only its owner reads, written as things come, one write at a time. A disk that is full or a file that
- * somebody took away ends it: `failed` is told once, and nothing is written any more.
- * @throws StackError `usage` where it can't be made, or is there already
+ * Creates a file that only its owner can read, and appends to it one write at a time. If the disk fills up or the file
+ * is removed, `failed` is called once and nothing more is written.
+ * @throws StackError `usage` if the file already exists or cannot be created
  */
 export function createRecorderFile(
   path: string,
@@ -35,7 +35,7 @@ export function createRecorderFile(
   let ended = false;
   let writing: Promise<void> | null = null;
   let syncing: Promise<void> | null = null;
-  /** Something was written that may not be on the disk yet. */
+  /** True if data was written since the last sync. */
   let unsynced = false;
   let closing: Promise<void> | null = null;
   const looking = setInterval(() => {
@@ -68,13 +68,13 @@ export function createRecorderFile(
     writing = null;
   }
 
-  /** Writing to a file that has no name any more succeeds, and is lost. */
+  /** Checks that the file still exists, because writes to a deleted file succeed but are lost. */
   async function look(): Promise<void> {
     const there = await statFile(path).catch(() => null);
     if (there?.ino !== ino) fail('the file was moved or removed');
   }
 
-  /** So that a machine that loses its power has lost no more than the last second. Takes 2 ms, on a slow disk more. */
+  /** Syncs to disk, so that a power failure loses at most the last second. Takes about 2 ms, longer on a slow disk. */
   async function sync(): Promise<void> {
     unsynced = false;
     try {
@@ -91,7 +91,7 @@ export function createRecorderFile(
     await syncing;
     if (unsynced) await sync();
     ended = true;
-    await closeFile(descriptor).catch(() => {}); // what could not be written has been told
+    await closeFile(descriptor).catch(() => {}); // write errors were already reported
   }
 
   return {

@@ -7,11 +7,11 @@ import { firstLine, type RecordKind, recordBytes, recordKinds } from './recordin
 import { createPacker, packJson } from './recording-pack.ts';
 import { createSnapshotEncoder } from './snapshot-codec.ts';
 
-/** What a recording says of itself. */
+/** The metadata stored in a recording. */
 export type RecordingMeta = {
-  /** Of paws-top that wrote it. */
+  /** The version of paws-top that wrote the recording. */
   readonly version: string;
-  /** Of the stack; empty: none was found yet. */
+  /** The stack's name; empty if no stack had been found yet. */
   readonly stack: string;
   readonly intervalMs: number;
   /** Epoch ms. */
@@ -21,29 +21,29 @@ export type RecordingMeta = {
 export type RecorderOptions = {
   readonly path: string;
   readonly store: Store;
-  /** Epoch ms. */
+  /** Returns the current time in epoch ms. */
   readonly now: () => number;
-  /** Of this program. */
+  /** The version of paws-top. */
   readonly version: string;
-  /** Tells the reports of drills that end meanwhile, the last ones while it is closed; left out: none are recorded. */
+  /** Subscribes to the reports of drills that finish while recording; `close` emits the last ones. Omit to record none. */
   readonly drillReports?: (tell: (report: unknown) => void) => { close(): Promise<void> };
-  /** It has ended by itself: the disk is full, the file is gone. Nothing is to be stopped then. */
+  /** Called if recording fails, e.g. because the disk is full or the file was removed. `stop` is then unnecessary. */
   readonly onEnd: (error: StackError) => void;
 };
 
 export type Recorder = {
-  /** Written so far. */
+  /** Number of bytes written so far. */
   readonly bytes: number;
-  /** Since when, epoch ms. */
+  /** The start time in epoch ms. */
   readonly since: number;
-  /** Resolves when everything is written; the file is complete. */
+  /** Resolves when all data is written and the file is complete. */
   stop(): Promise<void>;
 };
 
 /**
- * Writes every view that is published into a new file: its snapshot exactly as it was served, and what is new of its events,
- * those from before the start included, so that what goes on in a recording began in it. Nobody waits for the disk.
- * @throws StackError `usage` where the file is there already or can't be made
+ * Records every published view to a new file: its exact snapshot and its new events. Events from before the start are
+ * included, so that an ongoing incident is recorded with its beginning. Callers never wait for the disk.
+ * @throws StackError `usage` if the file already exists or cannot be created
  */
 export function startRecorder({ path, store, now, version, drillReports, onEnd }: RecorderOptions): Recorder {
   const since = now();
@@ -74,7 +74,7 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
     const view = store.get();
     if (view === null) return;
     const { snapshot, events } = view;
-    // Of the minute before, so it stands before what is of this one.
+    // The previous minute's metrics must precede this minute's records.
     if (snapshot !== written) figures.take(view);
     if (snapshot.stack !== stack) appendMeta(view);
     const fresh = events.slice(events.findLastIndex(({ id }) => id <= lastEvent) + 1);

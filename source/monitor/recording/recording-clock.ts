@@ -2,25 +2,25 @@ import type { StackEvent } from '../../base/events.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
 const minuteMs = 60_000;
-/** As much as a clock is set right by now and then, which nobody minds. */
+/** A backward step up to this size is a routine clock correction and is ignored. */
 const putBackMs = 1_000;
-/** What a snapshot has beyond this and below the other is a moment, epoch ms (2001 to 5138): no figure of a stack is near it. */
+/** Snapshot numbers in this range are taken to be epoch ms (years 2001 to 5138); no stack metric comes close to it. */
 const [firstMoment, lastMoment] = [1e12, 1e14];
 
 /**
- * The clock by which a recording shows things: that of the machine, as long as it goes on. After it was put back all is so
- * many whole minutes later that nothing stands where something else was, until there is room: the clock is set right again,
- * or nothing was recorded for a while.
+ * The playback clock of a recording, which follows the machine's clock while that moves forward. After the clock was
+ * set back, all times are shifted later by whole minutes so that they do not overlap earlier ones. The shift shrinks
+ * again when the clock is corrected or the recording has a gap.
  */
 export function createRecordedClock(putBack: (from: number, to: number, laterMs: number) => void) {
   let [before, last] = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
   let [shiftMs, shiftBefore] = [0, 0];
   return {
-    /** Later than the machine said, ms. */
+    /** The current shift relative to the machine's clock. */
     get shiftMs() {
       return shiftMs;
     },
-    /** What is read next was recorded then. Returns when it shows, never before what was read already. */
+    /** Advances to the next record's time. Returns its playback time, which is never before that of an earlier record. */
     reach(at: number): number {
       const isBack = at < before - putBackMs;
       if (isBack || at > before + minuteMs) {
@@ -32,7 +32,7 @@ export function createRecordedClock(putBack: (from: number, to: number, laterMs:
       last = Math.max(last, at + shiftMs);
       return last;
     },
-    /** An event that was told then. What was seen by the clock as it was before has a time that has not come yet. */
+    /** Shifts an event to playback time. One observed before the clock was set back lies ahead and gets the old shift. */
     event(event: StackEvent): StackEvent {
       const ms = event.seenAt > before + putBackMs ? shiftBefore : shiftMs;
       return ms === 0 ? event : { ...event, at: event.at + ms, seenAt: event.seenAt + ms };
@@ -40,7 +40,7 @@ export function createRecordedClock(putBack: (from: number, to: number, laterMs:
   };
 }
 
-/** The snapshot as if all clocks had been so much ahead: how long ago things were stays as it was. */
+/** Shifts every timestamp in a snapshot by `ms`, which leaves ages unchanged. */
 export const laterBy = (snapshot: Snapshot, ms: number): Snapshot =>
   ms === 0 ? snapshot : (moved(snapshot, ms) as Snapshot);
 

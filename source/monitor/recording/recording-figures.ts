@@ -7,8 +7,8 @@ import type { RecordedPast } from './recording-past.ts';
 export const minuteMs = 60_000;
 
 /**
- * What was read of each figure in a minute, by its key (`cpu:NAME`): values that lie evenly over it, as many as there are;
- * null where nothing was read. A recording has twelve, each the mean of five seconds.
+ * One minute of values for each metric key (such as `cpu:NAME`), evenly spaced over the minute; null means no data. A
+ * recording stores twelve per minute, each the mean of five seconds.
  */
 export type MinuteFigures = Readonly<Record<string, readonly (number | null)[]>>;
 
@@ -18,12 +18,12 @@ export function keysOf(report: Report): readonly string[] {
   return keys;
 }
 
-/** What one snapshot says of a minute, counted from 1970, for a recording that has nothing else of it: little work. */
+/** Cheaply estimates a minute's metrics from one snapshot, if none were recorded. Minutes are numbered from the epoch. */
 export function* roughFigures(past: RecordedPast, minute: number): Generator<void, MinuteFigures> {
   const from = minute * minuteMs;
   const next = past.beside(from - 0.5, 1);
   if (next === null || next >= from + minuteMs) return {};
-  // The one that stands by itself takes no other to be read.
+  // Prefer a keyframe, which can be decoded without any other snapshot.
   const snapshot = past.snapshotAt(past.keysBetween(from - minuteMs, from + minuteMs - 1).at(-1) ?? next);
   yield;
   const kept: Record<string, readonly (number | null)[]> = {};
@@ -34,13 +34,13 @@ export function* roughFigures(past: RecordedPast, minute: number): Generator<voi
   return kept;
 }
 
-/** What its snapshots say of each second of a minute; a step for each of them. */
+/** Computes per-second metrics for a minute from its snapshots, yielding after each snapshot. */
 export function* closeFigures(past: RecordedPast, minute: number, intervalMs: number): Generator<void, MinuteFigures> {
   const from = minute * minuteMs;
   const to = from + minuteMs;
   const history = createHistory(intervalMs);
   const keys = new Set<string>();
-  // One before it, since a figure stands for the time since then, and one behind it, which closes its last second.
+  // Include a snapshot before the minute (a value covers the time since then) and one after, to end the last second.
   for (const snapshot of past.between(from - 2 * intervalMs, past.beside(to - 0.5, 1) ?? to)) {
     const report = assess(snapshot);
     history.record(report, snapshot.at);

@@ -3,21 +3,21 @@ import { crc32 } from 'node:zlib';
 import { StackError } from '../../base/errors.ts';
 
 /**
- * A recording: a line that says what it is, then records, each `u32 length · u32 crc32 · u8 kind · f64 epoch ms · payload`,
- * little-endian, the sum over all behind it. Nothing that was written is ever changed, so that whatever ends the writer
- * costs the record it was at, and no other.
+ * The file format: a header line, then little-endian records of `u32 length · u32 crc32 · u8 kind · f64 epoch ms ·
+ * payload`. The checksum covers the rest of the record. The file is append-only, so a writer that dies loses only the
+ * record it was writing.
  */
 export const recordKinds = {
-  /** What is recorded, JSON; a later one replaces an earlier one. */
+  /** The recording's metadata as JSON. A later record replaces an earlier one. */
   meta: 1,
-  /** A whole snapshot, and a delta since the one before: packed frames of snapshot-codec.ts. */
+  /** A full snapshot (keyframe), and a delta from the previous one: compressed frames from snapshot-codec.ts. */
   key: 2,
   delta: 3,
-  /** Events in the order in which they were told, packed JSON. */
+  /** Events in the order they were logged, as compressed JSON. */
   events: 4,
-  /** The report of a drill, packed JSON. */
+  /** A drill report, as compressed JSON. */
   drill: 5,
-  /** What was read of every figure in the minute that begins then: packed JSON of recording-figures.ts. */
+  /** The values of every metric in the minute that starts at the record's time, as compressed JSON (`MinuteFigures`). */
   figures: 6,
 } as const;
 export type RecordKind = (typeof recordKinds)[keyof typeof recordKinds];
@@ -26,12 +26,12 @@ const version = 1;
 export const firstLine = `paws-top recording ${version}\n`;
 const headerBytes = 17;
 const checkedFrom = 8;
-/** No record is beyond these: what is, is damage. Checked before a sum is made, so that looking for the next one is quick. */
+/** A record outside these limits is corrupt. They are checked before the checksum to speed up finding the next record. */
 const mostPayloadBytes = 64 * 2 ** 20;
 const mostKind = 31;
 const [earliest, latest] = [Date.UTC(1980), Date.UTC(3000)];
 
-/** @param at epoch ms */
+/** Encodes one record. `at` is in epoch ms. */
 export function recordBytes(kind: RecordKind, at: number, payload: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(headerBytes + payload.length);
   bytes.writeUInt32LE(payload.length, 0);
@@ -45,23 +45,23 @@ export function recordBytes(kind: RecordKind, at: number, payload: Uint8Array): 
 export type FoundRecord = {
   readonly kind: number;
   readonly at: number;
-  /** Where its payload is in the file. */
+  /** The file offset of the payload. */
   readonly offset: number;
   readonly length: number;
 };
 
-/** Bytes of the file that are none of a record: between two records, or behind the last one. */
+/** A corrupt byte range that belongs to no record, either between two records or after the last one. */
 export type Damage = { readonly offset: number; readonly bytes: number; readonly atEnd: boolean };
 
 export type RecordingFile = {
-  /** Tells every record and every damage in their order. A payload is good until the next read. */
+  /** Reports every record and corrupt range in file order. A payload is valid only until the next read. */
   scan(found: (record: FoundRecord, payload: Buffer) => void, damaged: (damage: Damage) => void): void;
-  /** The payload of a record. @throws StackError where the file was shortened since it was opened */
+  /** Reads a record's payload. @throws StackError if the file was truncated after it was opened */
   payload(record: Pick<FoundRecord, 'offset' | 'length'>): Buffer;
   close(): void;
 };
 
-/** @throws StackError where there is no file, none of ours, or one of a later version: one line that says what to do */
+/** @throws StackError with a one-line hint if the file is missing, is not a recording, or has a newer format version */
 export function openRecordingFile(path: string): RecordingFile {
   const descriptor = opened(path);
   try {
@@ -86,7 +86,7 @@ export function openRecordingFile(path: string): RecordingFile {
 function opened(path: string): number {
   let descriptor: number | null = null;
   try {
-    // A pipe would be waited for until somebody writes into it.
+    // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     descriptor = openSync(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
     if (fstatSync(descriptor).isFile()) return descriptor;
   } catch (cause) {
@@ -112,7 +112,7 @@ function checkFirstLine(path: string, start: string): void {
 
 type Read = (offset: number, length: number) => Buffer;
 
-/** Reads in big blocks; where the file ends earlier, the bytes are fewer. */
+/** Returns a reader that caches large blocks. A read past the end of the file returns fewer bytes. */
 function windowOn(descriptor: number, size: number): Read {
   const blockBytes = Math.min(size, 4 * 2 ** 20);
   let block = Buffer.alloc(0);
@@ -134,7 +134,7 @@ function windowOn(descriptor: number, size: number): Read {
   };
 }
 
-/** The record that begins there, if one does. */
+/** Returns the valid record that starts at `offset`, or null. */
 function recordAt(read: Read, offset: number, size: number): FoundRecord | null {
   if (offset + headerBytes > size) return null;
   const header = read(offset, headerBytes);
@@ -161,7 +161,7 @@ function scan(
   while (offset < size) {
     const record = recordAt(read, offset, size);
     if (record === null) {
-      // A length may be what is damaged, so the next record is looked for at every byte.
+      // The length field itself may be corrupt, so search for the next record byte by byte.
       badFrom ??= offset;
       offset += 1;
       continue;

@@ -4,36 +4,36 @@ import { minuteMs } from './recording-figures.ts';
 import { createMinutes, type Fineness, type RecordedFigures } from './recording-minutes.ts';
 
 type Look = { readonly minutes: number; readonly fineness: Fineness };
-/** How far back is looked, and how closely where that has to be read from snapshots: a day of them takes minutes. */
+/** How far back a view reaches, and the resolution to compute from snapshots. A full day of them takes minutes to read. */
 const recent: Look = { minutes: 10, fineness: 12 };
 const looks: Readonly<Record<Span, Look>> = {
   '10m': { minutes: 10, fineness: 60 },
   '2h': { minutes: 120, fineness: 1 },
   '24h': { minutes: 1_440, fineness: 1 },
 };
-/** So long keys may wait while snapshots are read. */
+/** Time slice for reading snapshots, and thus the longest that this can delay a key press. */
 const sliceMs = 15;
 
 export type RecordedHistory = {
   /**
-   * The figures up to a moment, epoch ms. `finer`: called when more is known of what was looked at since; left out: all is
-   * read before the answer, which may take seconds.
+   * Returns the metric history up to `at` (epoch ms). `finer` is called when more detail has loaded for the requested
+   * series. If it is omitted, all data is read synchronously, which can take seconds.
    */
   at(at: number, finer?: () => void): History;
   close(): void;
 };
 
 /**
- * The figures of a recording, the same at each moment whichever way one came there. Minutes that were recorded are there at
- * once; what takes snapshots (the seconds of ten minutes, all of an older recording) is read when somebody looks at it, a
- * little at a time.
+ * The metric history of a recording; its values at a given time do not depend on how playback got there. Recorded
+ * minutes are available immediately. Data that needs snapshots (per-second values for the ten-minute graph, or anything
+ * in an older recording) is read on demand in short slices.
  */
 export function createRecordedHistory(figures: RecordedFigures): RecordedHistory {
   const { range } = figures.past;
   const minutes = createMinutes(figures);
-  /** Each figure's object stands for what is known of it: what was drawn of it is drawn anew when that is more. */
+  /** One identity object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */
   const lines = new Map<string, { readonly key: string }>();
-  /** The minutes that are looked at and not known so finely yet. */
+  /** The requested minutes that are not loaded at the required resolution yet. */
   const wanted = new Map<number, Fineness>();
   let reading: Generator<void, void> | null = null;
   let timer: NodeJS.Immediate | undefined;
@@ -49,18 +49,18 @@ export function createRecordedHistory(figures: RecordedFigures): RecordedHistory
     valueAt: ({ key }, step, slot) => minutes.valueAt(key, slot * step, step),
   });
 
-  /** The latest first: that is where one looks. */
+  /** Starts reading the next requested minute, latest first, because that is the part the user looks at. */
   function next(): typeof reading {
     for (const minute of [...wanted.keys()].sort((a, b) => b - a)) {
       const fineness = wanted.get(minute) ?? 1;
       wanted.delete(minute);
-      // It may have been read since somebody looked.
+      // The minute may have been loaded since it was requested.
       if (!minutes.isKnown(minute, fineness)) return minutes.read(minute, fineness);
     }
     return null;
   }
 
-  /** true: there is nothing left to read. */
+  /** Reads for up to `ms`. Returns true if nothing is left to read. */
   function readFor(ms: number): boolean {
     const end = performance.now() + ms;
     while (performance.now() < end) {

@@ -6,31 +6,31 @@ import { minuteMs } from './recording-figures.ts';
 import { type Damage, type RecordingFile, recordKinds } from './recording-file.ts';
 import { unpackJson } from './recording-pack.ts';
 
-/** Where a snapshot is, and of which moment. */
+/** A snapshot's location in the file and its time. */
 export type Place = {
-  /** Epoch ms, as it shows; never before that of the one before it. */
+  /** The playback time in epoch ms; never earlier than that of the previous snapshot. */
   readonly at: number;
-  /** So much later than it was taken, where the clock was put back before. */
+  /** How much later `at` is than the original time, because the clock was set back earlier in the recording. */
   readonly shiftMs: number;
   readonly key: boolean;
   readonly offset: number;
   readonly length: number;
 };
 
-/** What a recording has, but for its snapshots themselves. */
+/** The contents of a recording, except for the snapshot data itself. */
 export type RecordingIndex = {
   readonly meta: RecordingMeta | null;
-  /** In their order; each can be had from the last key at or before it. */
+  /** The snapshots in file order. Each is decoded starting from the last keyframe at or before it. */
   readonly places: readonly Place[];
   readonly events: readonly StackEvent[];
   readonly drills: readonly unknown[];
-  /** Where the figures of a minute are, minutes counted from 1970. */
+  /** The location of each minute's metrics. Minutes are numbered from the epoch. */
   readonly figures: ReadonlyMap<number, Pick<Place, 'offset' | 'length'>>;
-  /** Sentences about what could not be read, or shows otherwise than it was. */
+  /** User-facing notes about unreadable data and shifted times. */
   readonly notes: readonly string[];
 };
 
-/** Looks through all of a file, without its snapshots. */
+/** Scans the whole file without decoding its snapshots. */
 export function indexOf(file: RecordingFile): RecordingIndex {
   let meta: RecordingMeta | null = null;
   const places: Place[] = [];
@@ -38,7 +38,7 @@ export function indexOf(file: RecordingFile): RecordingIndex {
   const drills: unknown[] = [];
   const figures = new Map<number, Pick<Place, 'offset' | 'length'>>();
   const notes: string[] = [];
-  /** What comes is told as a change of something that could not be read. */
+  /** Set after corruption: the deltas up to the next keyframe depend on unreadable data and are skipped. */
   let lost: { readonly bytes: number; snapshots: number } | null = null;
   let last = 0;
   const clock = createRecordedClock((from, to, laterMs) => notes.push(putBack(from, to, laterMs)));

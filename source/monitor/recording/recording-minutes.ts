@@ -1,35 +1,35 @@
 import { closeFigures, type MinuteFigures, minuteMs, roughFigures } from './recording-figures.ts';
 import type { RecordedPast } from './recording-past.ts';
 
-/** Minutes that stay known: two days, about 10 kB each with 13 members; and those by the second, about 50 kB each. */
+/** Cache sizes in minutes: two days of coarse data (about 10 kB each with 13 members), and per-second data (50 kB each). */
 const keptFar = 2_880;
 const keptNear = 30;
 
-/** How many values there are of a minute: of one snapshot, as they are recorded, or of each second. */
+/** The number of values per minute: 1 from a single snapshot, 12 as recorded, or 60 for one per second. */
 export type Fineness = 1 | 12 | 60;
 type Known = { readonly fineness: Fineness; readonly figures: MinuteFigures };
 
-/** What a recording has of its figures. Minutes are counted from 1970. */
+/** The metric data of a recording. Minutes are numbered from the epoch. */
 export type RecordedFigures = {
   readonly past: RecordedPast;
-  /** What was recorded of a minute itself; null: nothing. @throws StackError where that can't be read */
+  /** Returns the metrics recorded for a minute, or null if there are none. @throws StackError if they cannot be read */
   readonly recorded: (minute: number) => MinuteFigures | null;
-  /** How often was asked. */
+  /** The poll interval of the recording. */
   readonly intervalMs: number;
 };
 
-/** The figures of each minute that was looked at, as finely as it was. */
+/** Caches the metrics of each requested minute at the requested resolution. */
 export function createMinutes({ past, recorded, intervalMs }: RecordedFigures) {
   const far = new Map<number, Known | null>();
-  /** By the second, which nothing but a graph of seconds is made of: the others are the same whether somebody looked at that. */
+  /** Per-second data. Only the per-second graph uses it, so that viewing that graph does not change the others. */
   const near = new Map<number, MinuteFigures>();
 
-  /** What is there without its snapshots; null: nothing. */
+  /** Returns the metrics that are available without decoding snapshots, or null. */
   function given(minute: number): Known | null {
     try {
       const figures = recorded(minute);
       if (figures !== null) return { fineness: 12, figures };
-    } catch {} // there are still its snapshots
+    } catch {} // fall back to the minute's snapshots
     const next = past.beside(minute * minuteMs - 0.5, 1);
     return next === null || next >= (minute + 1) * minuteMs ? { fineness: 60, figures: {} } : null;
   }
@@ -40,7 +40,7 @@ export function createMinutes({ past, recorded, intervalMs }: RecordedFigures) {
   }
 
   return {
-    /** The mean of so many seconds from that one on, within a minute; NaN: nothing was read, or is not known yet. */
+    /** Returns the mean over `seconds` starting at `second`, within one minute. NaN: no data, or not loaded yet. */
     valueAt(key: string, second: number, seconds: number): number {
       const minute = Math.floor(second / 60);
       const figures = (seconds === 1 ? near.get(minute) : undefined) ?? farOf(minute)?.figures;
@@ -49,13 +49,13 @@ export function createMinutes({ past, recorded, intervalMs }: RecordedFigures) {
     },
     isKnown: (minute: number, fineness: Fineness): boolean =>
       (fineness === 60 && near.has(minute)) || (farOf(minute)?.fineness ?? 0) >= fineness,
-    /** Reads its snapshots, a step for each; where they can't be read it stays as it is known. */
+    /** Computes a minute's metrics from its snapshots, yielding after each. If they are unreadable, keeps the known values. */
     *read(minute: number, fineness: Fineness): Generator<void, void> {
       const known = farOf(minute);
       let figures = known?.figures ?? {};
       try {
         figures = yield* fineness === 1 ? roughFigures(past, minute) : closeFigures(past, minute, intervalMs);
-      } catch {} // who shows that moment says so
+      } catch {} // the error is reported when that snapshot is displayed
       if (fineness !== 1) keep(near, minute, figures, keptNear);
       const kept: Known = fineness === 1 ? { fineness, figures } : { fineness: 12, figures: meansOf(figures) };
       if ((known?.fineness ?? 0) < kept.fineness) keep(far, minute, kept, keptFar);
@@ -70,7 +70,7 @@ function keep<Value>(known: Map<number, Value>, minute: number, value: Value, mo
   return value;
 }
 
-/** As they would have been recorded. */
+/** Downsamples to twelve five-second means, the form in which metrics are recorded. */
 const meansOf = (figures: MinuteFigures): MinuteFigures =>
   Object.fromEntries(
     Object.entries(figures).map(([key, values]) => [

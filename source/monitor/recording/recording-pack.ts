@@ -1,14 +1,14 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { Frame } from './snapshot-codec.ts';
 
-/** As far back as deflate looks. */
+/** The size of deflate's sliding window. */
 const windowBytes = 32 * 1_024;
-/** Recordings are passed between people, and a small record can inflate a thousandfold. */
+/** Guards against decompression bombs: recordings are shared between people, and a record can inflate a thousandfold. */
 const limit = { maxOutputLength: 64 * 2 ** 20 };
 
 /**
- * What was said since the key, as the dictionary of what comes next: each frame is compressed as a part of one stream, and
- * still a whole that can be had as soon as it is written.
+ * Keeps the data since the last keyframe as the dictionary for the next frame. Each frame then compresses like part of
+ * one stream, yet can be read as soon as it is written.
  */
 function createWindow() {
   let said = Buffer.alloc(0);
@@ -21,7 +21,7 @@ function createWindow() {
   };
 }
 
-/** Compresses frames in their order. */
+/** Returns a function that compresses consecutive frames. */
 export function createPacker(): (frame: Frame) => Buffer {
   const window = createWindow();
   return (frame) => {
@@ -31,7 +31,7 @@ export function createPacker(): (frame: Frame) => Buffer {
   };
 }
 
-/** Gives back the frames in their order, from a key on. @throws Error where the bytes are none of a packer's */
+/** Decompresses consecutive frames, starting at a keyframe. @throws Error if the bytes are not valid compressed frames */
 export function createUnpacker(): (key: boolean, packed: Uint8Array) => Frame {
   const window = createWindow();
   return (key, packed) => {

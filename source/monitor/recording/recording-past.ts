@@ -7,22 +7,22 @@ import type { Place } from './recording-index.ts';
 import { createUnpacker } from './recording-pack.ts';
 import { createSnapshotDecoder } from './snapshot-codec.ts';
 
-/** So many minutes stay decoded, those that were asked for last; about 3 MB each with 13 members. */
+/** Size of the LRU cache of decoded minutes. Each takes about 3 MB with 13 members. */
 const keptMinutes = 3;
 
 export type RecordedPast = Past & {
-  /** Snapshots of (from, to], in their order. */
+  /** Yields the snapshots in (from, to], oldest first. */
   between(from: number, to: number): Iterable<Snapshot>;
-  /** The moments of the snapshots that stand by themselves, about one a minute, of (from, to]. */
+  /** Returns the times of the keyframes in (from, to]. There is about one per minute. */
   keysBetween(from: number, to: number): readonly number[];
 };
 
-/** What a recording shows: a snapshot is had from its minute, of which no more is decoded than that takes. */
+/** Reads snapshots from a recording, decoding each one's minute from its keyframe only as far as needed. */
 export function createRecordedPast(file: RecordingFile, places: readonly Place[]): RecordedPast {
   const minutes = new Map<number, (nth: number) => Snapshot>();
   const [first, last] = [places[0], places.at(-1)];
 
-  /** How many are at or before that moment. */
+  /** Counts the snapshots at or before `at`. */
   function countUntil(at: number): number {
     let [low, high] = [0, places.length];
     while (low < high) {
@@ -71,9 +71,9 @@ export function createRecordedPast(file: RecordingFile, places: readonly Place[]
   };
 }
 
-/** Gives the nth snapshot from a key on. */
+/** Returns a function that decodes the nth snapshot after the keyframe at index `first`. */
 function openMinute(file: RecordingFile, places: readonly Place[], first: number): (nth: number) => Snapshot {
-  /** As they show. */
+  /** The decoded snapshots, shifted to playback time. */
   const decoded: Snapshot[] = [];
   const unpack = createUnpacker();
   const decoder = createSnapshotDecoder();

@@ -13,23 +13,23 @@ import { createRecordedPast } from './recording-past.ts';
 export type OpenedRecording = {
   readonly meta: RecordingMeta;
   readonly past: Past;
-  /** All of them, in the order in which they were told; those from before the first snapshot too. */
+  /** All events in the order they were logged, including those from before the first snapshot. */
   readonly events: readonly StackEvent[];
-  /** What these amount to in the end. */
+  /** The incidents derived from all events. */
   readonly incidents: readonly Incident[];
-  /** Reports of drills that ended meanwhile, as they were kept. */
+  /** The raw reports of the drills that finished during the recording. */
   readonly drills: readonly unknown[];
-  /** The figures as they were known at that moment. */
+  /** Returns the metric history as of a given time. */
   readonly historyAt: RecordedHistory['at'];
-  /** Sentences about what could not be read. */
+  /** User-facing notes about data that could not be read. */
   readonly notes: readonly string[];
   close(): void;
 };
 
 /**
- * Opens what a recorder wrote, or is writing; of one that was killed, all but the record it was at.
- * @throws StackError one line that says what to do: `usage` where there is no such file, `precondition` where it is none of
- * ours, of a later version, or has nothing in it
+ * Opens a recording, even one that is still being written. If the recorder was killed, only its last record is lost.
+ * @throws StackError with a one-line hint: `usage` if the file does not exist, `precondition` if it is not a recording,
+ * has a newer format version, or is empty
  */
 export function openRecording(path: string): OpenedRecording {
   const file = openRecordingFile(path);

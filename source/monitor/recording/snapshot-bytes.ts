@@ -1,9 +1,9 @@
-/** Bytes one after the other. */
+/** Appends values to a growing byte buffer. */
 export type ByteWriter = {
   byte(value: number): void;
-  /** A whole number from 0, up to 2^53, in as few bytes as it takes. */
+  /** Writes an integer from 0 to 2^53 in a variable-length encoding. */
   varint(value: number): void;
-  /** A whole number of either sign. */
+  /** Writes a signed integer. */
   signed(value: number): void;
   float(value: number): void;
   text(value: string): void;
@@ -34,7 +34,7 @@ export function byteWriter(): ByteWriter {
       buffer[length++] = value;
     },
     varint,
-    // Zigzag, as Protocol Buffers have it, but by arithmetic: shifts end at 32 bits.
+    // Zigzag encoding as in Protocol Buffers, but with arithmetic, because shifts are limited to 32 bits.
     signed: (value) => varint(value < 0 ? -2 * value - 1 : 2 * value),
     float(value) {
       room(8);
@@ -58,7 +58,7 @@ export type ByteReader = {
   text(): string;
 };
 
-/** Reads what a writer wrote. @throws RangeError where there are fewer bytes than that */
+/** Reads the output of a `ByteWriter`. @throws RangeError on reading past the end */
 export function byteReader(bytes: Uint8Array): ByteReader {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = 0;

@@ -3,16 +3,16 @@ import { byteReader, byteWriter } from './snapshot-bytes.ts';
 import { changed, changesBetween, type Growing, growing, type Json } from './snapshot-shape.ts';
 import { valueReader, valueWriter } from './snapshot-values.ts';
 
-/** A snapshot as bytes. A key stands by itself: it is the snapshot as JSON. What is none needs every frame since its key. */
+/** An encoded snapshot. A keyframe is the full snapshot as JSON; a delta needs every frame since its keyframe. */
 export type Frame = { readonly key: boolean; readonly bytes: Uint8Array };
 
-/** Kinds of values take so many bits of a varint; what is above them are the places skipped. */
+/** The number of value kinds. A change is one varint: positions skipped times this number, plus the kind. */
 const kindBits = 16;
 
 /**
- * Turns snapshots, in the order of time, into frames that say what has changed since the one before, exactly: what
- * `createSnapshotDecoder` makes of them equals the snapshot as JSON has it, keys in their order. Snapshots must not be
- * changed later. The first frame is a key, then one so often (each minute), and whenever the clock was put back.
+ * Encodes chronological snapshots as lossless deltas: `createSnapshotDecoder` restores each snapshot's JSON form
+ * exactly, including key order. Snapshots must not be mutated afterwards. A keyframe is written first, then every
+ * `keyEveryMs`, and whenever the clock was set back.
  */
 export function createSnapshotEncoder(keyEveryMs = 60_000) {
   let before: Snapshot | null = null;
@@ -20,7 +20,7 @@ export function createSnapshotEncoder(keyEveryMs = 60_000) {
   let write = valueWriter();
 
   return {
-    /** @param asKey whether this one has to stand by itself */
+    /** @param asKey forces a keyframe */
     encode(snapshot: Snapshot, asKey = false): Frame {
       const last = before;
       before = snapshot;
@@ -34,7 +34,7 @@ export function createSnapshotEncoder(keyEveryMs = 60_000) {
   };
 }
 
-/** Time passed, how many places changed, then where and of what kind, then the values: what comes again stands together. */
+/** Layout: elapsed time, number of changes, each change's position and kind, then the values. Similar data stays together. */
 function delta(before: Snapshot, after: Snapshot, write: ReturnType<typeof valueWriter>): Uint8Array {
   const changes = changesBetween(before, after);
   const [head, values] = [byteWriter(), byteWriter()];
@@ -53,8 +53,8 @@ const passedBetween = (before: number, after: number): number =>
   Number.isSafeInteger(after - before) ? after - before : 0;
 
 /**
- * Turns frames back into snapshots, in their order, beginning with a key. What has not changed between two of them is the
- * same object in both. @throws Error (of any kind) where the bytes are none of an encoder's
+ * Decodes consecutive frames into snapshots, starting at a keyframe. Consecutive snapshots share the objects that did
+ * not change. @throws Error (of any kind) if the bytes are not valid frames
  */
 export function createSnapshotDecoder() {
   let before: Growing | null = null;

@@ -1,16 +1,15 @@
-/** What JSON can say. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-/** One place that changed: its number among the nodes of the tree before, counted parent first, and what stands there now. */
+/** One changed node. `place` is its pre-order index in the old tree. */
 export type Change = { readonly place: number; readonly before: Json; readonly after: Json };
 
 const isTree = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
-/** As JSON has it: what it can't say is left out of objects, null elsewhere. */
+/** Maps values that JSON cannot represent (undefined, NaN, Infinity) to null, as JSON.stringify does. */
 const asJson = (value: unknown): Json =>
   value === undefined || (typeof value === 'number' && !Number.isFinite(value)) ? null : (value as Json);
 
-/** Keys in their order, without those that JSON leaves out. */
+/** Returns an object's keys, except those whose value is undefined, which JSON omits. */
 function keysOf(tree: object): readonly string[] {
   const keys = Object.keys(tree);
   const values = tree as Readonly<Record<string, unknown>>;
@@ -19,7 +18,7 @@ function keysOf(tree: object): readonly string[] {
 
 const sizes = new WeakMap<object, number>();
 
-/** How many nodes a value is made of, itself included. Trees are immutable, so it is counted once. */
+/** Counts the nodes of a value, including itself. Trees are immutable, so the count is cached. */
 function sizeOf(value: unknown): number {
   if (!isTree(value)) return 1;
   const known = sizes.get(value);
@@ -31,7 +30,7 @@ function sizeOf(value: unknown): number {
   return size;
 }
 
-/** Whether two trees have the same keys in the same order, or the same length. */
+/** Whether two objects have the same keys in the same order, or two arrays have the same length. */
 function sameShape(before: object, after: object, keys: readonly string[] | null): boolean {
   if (keys === null || Array.isArray(after)) {
     return Array.isArray(before) && Array.isArray(after) && before.length === after.length;
@@ -40,7 +39,7 @@ function sameShape(before: object, after: object, keys: readonly string[] | null
   return others.length === keys.length && others.every((key, index) => key === keys[index]);
 }
 
-/** The smallest places that differ, in the order of their numbers. What is the same object is not looked into. */
+/** Returns the smallest subtrees that differ, by ascending index. Identical objects are not traversed. */
 export function changesBetween(before: unknown, after: unknown): readonly Change[] {
   const changes: Change[] = [];
   let place = 0;
@@ -60,7 +59,7 @@ export function changesBetween(before: unknown, after: unknown): readonly Change
       }
     }
     const [old, now] = [asJson(was), asJson(is)];
-    // Two zeros, or what is nothing in JSON either way.
+    // 0 and -0 are equal here, as are two values that both become null in JSON.
     if (old !== now) changes.push({ place, before: old, after: now });
     place += sizeOf(was);
   };
@@ -68,7 +67,7 @@ export function changesBetween(before: unknown, after: unknown): readonly Change
   return changes;
 }
 
-/** How many nodes a tree and each of its parts are made of; the same object as long as only values change. */
+/** The node counts of a tree and its subtrees. The object is reused as long as only leaf values change. */
 type Shape = { readonly size: number; readonly parts: readonly Shape[] };
 const leaf: Shape = { size: 1, parts: [] };
 
@@ -79,13 +78,11 @@ function shapeOf(value: Json): Shape {
 
 const shapeWith = (parts: readonly Shape[]): Shape => ({ size: parts.reduce((sum, { size }) => sum + size, 1), parts });
 
-/** A tree that changes: what has not changed is shared with the tree before. */
+/** An immutable JSON tree with its node counts. An updated tree shares its unchanged subtrees with the previous one. */
 export type Growing = { readonly tree: Json; readonly shape: Shape };
 export const growing = (tree: Json): Growing => ({ tree, shape: shapeOf(tree) });
 
-/**
- * The tree with other values at some places, whose numbers ascend. `change` is called in their order, with what stood there.
- */
+/** Returns the tree with new values at the ascending indexes `places`. `change` is called with each old value in turn. */
 export function changed(
   { tree, shape }: Growing,
   places: readonly number[],
@@ -95,14 +92,14 @@ export function changed(
   let nth = 0;
   const isChanged = ({ size }: Shape): boolean => (places[nth] ?? Number.POSITIVE_INFINITY) < place + size;
 
-  /** Only called for what is changed, itself or within. */
+  /** Called only for nodes that change or contain a change. */
   const walk = (node: Json, known: Shape): Growing => {
     if (places[nth] === place || !isTree(node)) {
       place += known.size;
       return growing(change(node, nth++));
     }
     place += 1;
-    // Spread keeps a key of any name, `__proto__` too, and what is its own can be assigned to.
+    // Spreading copies every key as an own property, even `__proto__`, so assigning to it is safe.
     const copy = (Array.isArray(node) ? [...node] : { ...node }) as Record<string, Json>;
     const keys = Object.keys(copy);
     let { parts } = known;

@@ -1,29 +1,29 @@
 import type { ByteReader, ByteWriter } from './snapshot-bytes.ts';
 import type { Json } from './snapshot-shape.ts';
 
-/** How a value is written. These numbers are in files: none may change its meaning. */
+/** The value encodings. These numbers are stored in files, so their meanings must never change. */
 const kinds = {
   json: 0,
   null: 1,
   true: 2,
   false: 3,
-  /** Whole number: the difference to the one before. */
+  /** An integer, as the difference from the previous value. */
   whole: 4,
-  /** Likewise, in pages of memory. */
+  /** An integer, as the difference in memory pages. */
   pages: 5,
-  /** A moment: the difference to the one before, less what time has passed. */
+  /** A timestamp, as the difference from the previous value minus the elapsed time. */
   moment: 6,
   tenths: 7,
   hundredths: 8,
   thousandths: 9,
   float: 10,
   text: 11,
-  /** A text told since the key. */
+  /** A reference to a string already written since the last keyframe. */
   known: 12,
 } as const;
 
 const pageBytes = 4_096;
-/** Epoch ms from here on: 2001. No other figure of a stack is near it, and one that is is still right. */
+/** Larger numbers are treated as epoch ms (2001 onwards). No stack metric comes close, and one would still decode correctly. */
 const firstMoment = 1e12;
 const scales = [
   [kinds.tenths, 10],
@@ -31,18 +31,18 @@ const scales = [
   [kinds.thousandths, 1_000],
 ] as const;
 
-/** What both ends know beside the value before. */
+/** What both the encoder and the decoder know in addition to the previous value. */
 export type Context = {
-  /** ms since the snapshot before. */
+  /** Time since the previous snapshot, in ms. */
   readonly passed: number;
 };
 
-/** Writes values as differences; returns each one's kind, which is kept apart from its bytes since it seldom changes. */
+/** Writes values as deltas. Returns each value's kind, which is stored apart from its bytes because it rarely changes. */
 export function valueWriter() {
   const texts = new Map<string, number>();
 
   function writeText(value: string, to: ByteWriter): number {
-    if (!value.isWellFormed()) return writeJson(value, to); // half a character has no UTF-8
+    if (!value.isWellFormed()) return writeJson(value, to); // UTF-8 cannot encode a lone surrogate
     const known = texts.get(value);
     if (known !== undefined) {
       to.varint(known);
@@ -91,7 +91,7 @@ function writeNumber(before: number, value: number, passed: number, to: ByteWrit
   return kinds.float;
 }
 
-/** Far enough from where whole numbers lose their ones, doubled by zigzag. */
+/** Whether the difference is still a safe integer after zigzag encoding doubles it. */
 const fits = (difference: number): boolean => Number.isInteger(difference) && Math.abs(difference) < 2 ** 51;
 const wholeOf = (before: number): number => (Number.isSafeInteger(before) && fits(before) ? before : 0);
 function scaledBefore(before: number, scale: number): number {
@@ -99,7 +99,7 @@ function scaledBefore(before: number, scale: number): number {
   return fits(scaled) ? scaled : 0;
 }
 
-/** Reads what a writer wrote. @throws Error on a kind that there is none of */
+/** Reads the output of `valueWriter`. @throws Error on an unknown kind */
 export function valueReader() {
   const texts: string[] = [];
   const scaleOf = new Map<number, number>(scales);
@@ -107,7 +107,7 @@ export function valueReader() {
   return (kind: number, before: Json, { passed }: Context, from: ByteReader): Json => {
     const was = typeof before === 'number' ? before : 0;
     const scale = scaleOf.get(kind);
-    // Not negative zero, which JSON doesn't keep either.
+    // This never yields negative zero, which JSON does not preserve either.
     if (scale !== undefined) return (scaledBefore(was, scale) + from.signed()) / scale;
     if (kind === kinds.null) return null;
     if (kind === kinds.true) return true;

@@ -4,7 +4,7 @@ import type { EtcdReport } from '../../stack/report.ts';
 import { arrow, fact, type Mood, pairs, tell } from '../kit/changes.ts';
 import type { Meaning } from '../system.ts';
 
-/** Quorum, leader and alarms. */
+/** Lists changes of quorum, leader and alarms. */
 export function etcdChanges(old: EtcdReport, now: EtcdReport): Difference[] {
   const say = (level: Mood, text: string, subject: string | null = null) => tell('etcd', level, text, subject);
   const held = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
@@ -34,7 +34,7 @@ export function etcdChanges(old: EtcdReport, now: EtcdReport): Difference[] {
   ];
 }
 
-/** Its members notice and elect by themselves. */
+/** etcd members detect a lost leader and elect a new one themselves, so a new leader implies all phases at once. */
 export function etcdMeaning({ topic, value }: Fact): Meaning {
   if (topic !== 'etcd.leader') return {};
   return value === null ? { taken: false } : { detected: true, elected: true, taken: true };

@@ -2,7 +2,7 @@ import { memberAt } from '../../base/members.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { type Cluster, firstOf, joined } from '../kit/clusters.ts';
 
-/** By whom each has on its member list; who has told none is where somebody lists it, else with the first. */
+/** Groups members into clusters by their member lists. A member that no list mentions goes into the first cluster. */
 export function etcdClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.etcd ?? [];
   const sets = joined(
@@ -12,7 +12,7 @@ export function etcdClusters(snapshot: Snapshot): readonly Cluster[] {
         : [
             [
               name,
-              // Itself is out: its id is not its own where addresses are left as they are by default.
+              // Skip the member's own entry: with default addresses, different members can have the same id.
               ...value.roster.flatMap((peer) => {
                 if (peer.memberId === value.memberId) return [];
                 const known = nodes.find((node) => node.reading.value?.memberId === peer.memberId);

@@ -19,7 +19,7 @@ export const etcdConnections: Strings = (ways) => {
   };
 };
 
-/** etcdctl's variables, of which clients have their own: all of them ask the members by themselves who leads. */
+/** Builds the etcdctl environment variables. Other clients take the same endpoints and find the leader themselves. */
 function variables(title: string, places: readonly Place[], members: readonly Access[]): readonly Connection[] {
   if (places.length === 0) return [];
   const scheme = members.some(({ tls }) => tls) ? 'https' : 'http';
@@ -42,6 +42,6 @@ function variables(title: string, places: readonly Place[], members: readonly Ac
 const tlsNote =
   ' Add ETCDCTL_CACERT for a private CA, and ETCDCTL_CERT and ETCDCTL_KEY if etcd requires a client certificate.';
 
-/** Quoted for a POSIX shell where that is needed. */
+/** Quotes text for a POSIX shell if necessary. */
 const shellWord = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

@@ -1,7 +1,7 @@
 import type { EtcdRow } from '../../stack/report.ts';
 import { type FigureOf, latency, MiB, ofRow } from '../kit/figures.ts';
 
-/** What is kept of each member, in the order of its graphs. */
+/** The metrics recorded for each member, in the order of their graphs. */
 export const etcdFigures: readonly FigureOf<EtcdRow>[] = [
   latency('etcd'),
   ofRow('lag', { key: 'etcd-lag', label: 'raft lag', unit: 'count', floor: 10 }),

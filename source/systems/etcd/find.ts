@@ -32,7 +32,8 @@ export const etcdFinding: Finding = {
   certificates(config) {
     const { args } = config;
     const at = (name: string) => tlsSetting(config, name);
-    // An authority alone makes it ask for them as well (client/pkg/transport/listener.go, ServerConfig).
+    // A trusted CA file alone also makes etcd require client certificates (client/pkg/transport/listener.go,
+    // ServerConfig).
     const isAsked =
       at('trusted-ca-file') !== null ||
       args.some(asksForCertificate) ||
@@ -52,7 +53,7 @@ export const etcdFinding: Finding = {
     const listen =
       option(args, 'listen-client-urls') ?? env.ETCD_LISTEN_CLIENT_URLS ?? textAt(file, 'listen-client-urls');
     const urls = (listen ?? '').split(',').map((text) => text.trim());
-    // A loopback address, where it is one of several, is not for us.
+    // Prefer a non-loopback URL, because we cannot reach the container's loopback address.
     const url = urls.find((text) => !/\/\/(127\.|localhost)/.test(text)) ?? urls[0] ?? '';
     const [name, ...rest] = (env.ETCDCTL_USER ?? '').split(':');
     const joined = rest.length > 0 ? rest.join(':') : null;
@@ -62,7 +63,7 @@ export const etcdFinding: Finding = {
     const tlsPort = tls ? null : portOf(urls.find((text) => text.startsWith('https:')));
     return { port: portOf(url), tls, ...(tlsPort === null ? {} : { tlsPort }), credentials };
   },
-  // It asks nobody for a certificate or a password unless it was told to; the last is how Bitnami's image is.
+  // etcd requires no client certificate or password by default. ETCD_ROOT_PASSWORD is used by the Bitnami image.
   trusts: ({ argv, env }) =>
     !argv.some(asksForCertificate) && env.ETCD_CLIENT_CERT_AUTH !== 'true' && (env.ETCD_ROOT_PASSWORD ?? '') === '',
 };

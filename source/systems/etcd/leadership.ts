@@ -22,7 +22,7 @@ export const etcdLeadership: Leadership = {
   },
 };
 
-/** etcd is told ids as decimal numbers. */
+/** Returns a member's id in the decimal form that etcd's API expects. */
 function idOf(name: string, { snapshot }: Seen): string {
   const id = snapshot.etcd?.find((member) => member.name === name)?.reading.value?.memberId;
   return id === undefined ? name : BigInt(`0x${id}`).toString();

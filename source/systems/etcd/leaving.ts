@@ -2,7 +2,7 @@ import { list } from '../../base/format.ts';
 import { type Leaving, redundancy } from '../kit/actions/leaving.ts';
 
 export const etcdLeaving: Leaving = {
-  /** Members that stop still count: those that stay must be a majority of all, or who stands on it gives up. */
+  /** Stopped members still count, so the remaining ones must be a majority of all, or the systems that use etcd fail. */
   obstacle({ seen: { report }, stays, needed }) {
     const { etcd } = report;
     const voters = (etcd?.members ?? []).filter(({ learner }) => !learner);

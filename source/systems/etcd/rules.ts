@@ -10,12 +10,12 @@ import type { Probed, Snapshot } from '../../stack/snapshot.ts';
 
 type Node = Present<Probed<EtcdClaim>>;
 
-/** A follower further behind needs a whole snapshot (etcd DefaultSnapshotCatchUpEntries). */
+/** A follower that lags by more entries needs a full snapshot (etcd DefaultSnapshotCatchUpEntries). */
 const farBehind = 5000;
-/** The member id of a CORRUPT alarm when etcd cannot tell which member differs (server/etcdserver/corrupt.go). */
+/** The member id of a CORRUPT alarm when etcd cannot identify the member that differs (server/etcdserver/corrupt.go). */
 const wholeCluster = '0';
 
-/** etcd's report and the reasons for its verdict; null when the stack has none. */
+/** Returns etcd's report and the reasons for its verdict; null if the stack has no etcd. */
 export function assessEtcd(
   snapshot: Snapshot,
 ): { report: EtcdReport; quorum: QuorumState; reasons: readonly Reason[] } | null {
@@ -61,7 +61,7 @@ export function assessEtcd(
 
 const because = (level: Level, member: string | null, text: string) => reason('etcd', level, member, text);
 
-/** The list of whoever is furthest in the log: the one that knows the last change of membership. */
+/** Returns the member list of the member furthest in the Raft log, which knows the latest membership change. */
 function freshestRoster(nodes: readonly Node[]): readonly EtcdPeer[] | null {
   let best: EtcdClaim | null = null;
   for (const { claim } of nodes) {
@@ -72,7 +72,7 @@ function freshestRoster(nodes: readonly Node[]): readonly EtcdPeer[] | null {
   return best?.roster ?? null;
 }
 
-/** The member behind an entry of the member list: by id where it told its own, else by name or address. */
+/** Finds the member for a member list entry: by id if the member reported its id, otherwise by name or address. */
 function nodeOf(peer: EtcdPeer, nodes: readonly Node[]): Node | null {
   const byId = nodes.find((node) => node.reading.value?.memberId === peer.memberId);
   if (byId !== undefined) return byId;
@@ -90,7 +90,7 @@ function isVoter(node: Node, roster: readonly EtcdPeer[] | null): boolean {
 
 type Agreed = { readonly leaderId: string; readonly term: number };
 
-/** The leader most members name now; with equal votes the one of the later term. Null when most know none. */
+/** Returns the leader named by the most members; the later term breaks a tie. Null if a majority knows no leader. */
 function agreedLeader(nodes: readonly Node[]): Agreed | null {
   const current = nodes.filter((node) => node.presence === 'current' && node.reading.value?.learner === false);
   const voices = current.length > 0 ? current : nodes.filter((node) => node.claim !== null);
@@ -111,12 +111,12 @@ function nameOf(id: string, nodes: readonly Node[], roster: readonly EtcdPeer[] 
   return (peer && nodeOf(peer, nodes)?.name) ?? peer?.name ?? id;
 }
 
-/** refuses: there is a quorum, but an alarm keeps it from taking writes. */
+/** `refuses`: there is a quorum, but an alarm makes etcd reject writes. */
 export type QuorumState = 'held' | 'refuses' | 'lost' | 'leaderless' | 'unknown';
 
 /**
- * The alarms of the cluster, as those who answer now know them. Alarms are kept through Raft, and one that any member has
- * raised makes all of them refuse puts (etcd server/etcdserver/apply.go, applierV3Capped and applierV3Corrupt).
+ * Returns the cluster's alarms according to the responding members. Alarms are replicated through Raft, and one raised
+ * by any member makes all members reject puts (etcd server/etcdserver/apply.go, applierV3Capped and applierV3Corrupt).
  */
 function raisedAlarms(nodes: readonly Node[]): readonly EtcdAlarm[] {
   const known = nodes.flatMap((node) => (node.presence === 'current' ? (node.claim?.alarms ?? []) : []));
@@ -147,8 +147,8 @@ function alarmReason(
 }
 
 /**
- * Lost is said only of what is certain: too many voters are out, or those that answer know no leader. A member that does
- * not answer us may still vote, and a follower knows within an election timeout that the leader has lost its majority.
+ * Reports `lost` only when certain: too many voters are down, or the responding ones have no leader. A member that we
+ * cannot reach may still vote, and a follower learns within an election timeout that the leader has lost its majority.
  */
 function quorumState(voters: readonly Node[], size: number, needed: number, led: boolean): QuorumState {
   const out = voters.filter(isOut).length;
@@ -206,7 +206,7 @@ function disagreement(nodes: readonly Node[], roster: readonly EtcdPeer[] | null
   return told.length > 1 ? [because('degraded', null, `etcd members disagree on the leader: ${told.join(', ')}`)] : [];
 }
 
-/** Reasons from what members that answer say of themselves. */
+/** Lists the problems that responding members report about themselves. */
 function conditionReasons(
   nodes: readonly Node[],
   members: readonly EtcdRow[],

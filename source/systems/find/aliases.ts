@@ -10,8 +10,8 @@ const loopback = /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/;
 export const isLoopback = (alias: string): boolean => loopback.test(alias);
 
 /**
- * Every name and address by which others may speak of a member, lower case, without repeats; with a port where the address is
- * not its own. `machine`: the addresses of the one that the engine is on.
+ * Lists every name and address that others may use for a member, in lower case and without duplicates. Published
+ * addresses include the port. `machine` holds the addresses of the host that runs the engine.
  */
 export function aliasesOf(
   system: System,
@@ -38,17 +38,17 @@ export function aliasesOf(
   ];
 }
 
-/** Where a member listens in its network, and whether others are in that too. */
+/** The port that a member listens on, and whether it shares its network namespace with other members. */
 export type Place = {
   readonly port: number | null;
   readonly shared: boolean;
-  /** The loopback addresses at which others reach it, where they are known: it keeps these, with its port. */
+  /** The loopback addresses at which others reach the member, if known. They are kept as aliases, with the port. */
   readonly loopbacks?: readonly string[];
 };
 
 /**
- * Tells members of one system apart: a name that two of them go by, as where they share a network, holds with the port only, and
- * so does the loopback, which is nobody's elsewhere.
+ * Makes aliases unique within a system. An alias that two members have in common, as in a shared network namespace, is
+ * qualified with the port. So are loopback addresses, which are dropped for members that are not reached through them.
  */
 export function distinct(members: readonly Member[], placeOf: (member: Member) => Place): Member[] {
   const withPorts = (member: Member, aliases: readonly string[], isShared: (alias: string) => boolean) => {

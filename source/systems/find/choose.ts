@@ -3,18 +3,19 @@ import { isOneOff } from '../../engine/replicas.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
 
-/** Containers that belong together, each with what it is. */
+/** The containers of one stack, each with its role. */
 export type Group = {
   readonly name: string;
   readonly containers: readonly { readonly details: ContainerDetails; readonly role: ContainerRole }[];
 };
 
-/** The stack that our own Compose file makes, preferred where two are alike. */
+/** The project name of the shipped stack, which is preferred in a tie. */
 const ownProject = 'paws';
 
 /**
- * The stack to watch: the project that was asked for, else the one with the most members; between equals ours, then by
- * name. Containers outside of any project are a group as well. A group without members is only chosen when asked for.
+ * Chooses the stack to monitor: the requested project, or else the one with the most members. Ties go to the shipped
+ * stack, then by name. Containers without a project also form a group. A group with no members is only chosen on
+ * request.
  */
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): Group {
   const groups = groupsOf(all.filter(({ labels }) => !isOneOff(labels)));
@@ -36,11 +37,11 @@ function groupsOf(all: readonly ContainerDetails[]): Group[] {
   const loose = byProject.get(null) ?? [];
   byProject.delete(null);
   const projects = [...byProject].map(([name, containers]) => ({ name: name ?? '', containers }));
-  // Last: what was started by hand on a stack's network is named after that as well, and is not that stack.
+  // This group goes last: it is named after its network, so it can have the same name as a real project.
   return loose.length === 0 ? projects : [...projects, looseGroup(loose)];
 }
 
-/** Outside of a project only members are shown, and what shares a network of their own with them; it is named after that. */
+/** Groups the members without a project and the containers on their custom networks, named after the main network. */
 function looseGroup(containers: Group['containers']): Group {
   const networks = new Map<string, number>();
   for (const { details, role } of containers) {
@@ -52,5 +53,5 @@ function looseGroup(containers: Group['containers']): Group {
     details.networks.some((network) => networks.has(network.name));
   return { name, containers: containers.filter((entry) => entry.role !== null || near(entry)) };
 }
-/** Networks that everything is on by default. */
+/** Default networks, which do not indicate that containers belong together. */
 const shared = new Set(['bridge', 'host', 'none', 'podman', 'default']);

@@ -6,7 +6,7 @@ import type { Finding } from './finding.ts';
 
 export type Configured = ReturnType<NonNullable<Finding['cluster']>>;
 
-/** Members with their cluster, and who keeps its state, as they were configured; each where it tells some from others. */
+/** Sets the configured `cluster` and `keptBy` (the members that store its state) where they differ between members. */
 export function inClusters(
   members: readonly Member[],
   configured: (member: Member) => Configured | undefined,

@@ -1,12 +1,11 @@
 import { posix } from 'node:path';
 
-/** One program with its arguments. */
 export type Command = { readonly program: string; readonly path: string; readonly args: readonly string[] };
 
-/** By the name of the program alone. */
+/** Removes a `.py` or `.sh` extension from the program name. */
 export const bare = (command: Command): Command => ({ ...command, program: command.program.replace(/\.(py|sh)$/, '') });
 
-/** Programs that only start another one, and those of their options that take a word of their own. */
+/** Wrapper programs that only start another program, each with its options that take a value. */
 const wrappers: Readonly<Record<string, readonly string[]>> = {
   tini: ['-p'],
   'tini-static': ['-p'],
@@ -25,15 +24,15 @@ const wrappers: Readonly<Record<string, readonly string[]>> = {
   stdbuf: [],
   time: [],
 };
-/** Those whose first word is the user to become. */
+/** Wrappers whose first argument is the user to run as. */
 const takesUser = new Set(['gosu', 'su-exec']);
 const shells = new Set(['sh', 'bash', 'ash', 'dash', 'zsh']);
 const interpreters = /^(python[\d.]*|perl|ruby)$/;
 
 /**
- * What a container's argv amounts to: the commands in it, seen through inits, entrypoint scripts and `sh -c`, variables
- * filled in from the container's environment. An entrypoint script counts as a command of its own, and what it is
- * given as another, because by custom it ends in `exec "$@"`.
+ * Extracts the commands from a container's argv, looking through init wrappers, entrypoint scripts and `sh -c`, and
+ * expanding variables from the container's environment. An entrypoint script counts as one command and its arguments as
+ * another, because such scripts conventionally end in `exec "$@"`.
  */
 export function commandsOf(argv: readonly string[], env: Readonly<Record<string, string>>): Command[] {
   const words = unwrap(argv);
@@ -57,7 +56,7 @@ export function commandsOf(argv: readonly string[], env: Readonly<Record<string,
   return isScript ? [command, ...commandsOf(args, env)] : [command];
 }
 
-/** The value of `--name value`, `--name=value`, `-name=value`; the last one counts. null when it is not given. */
+/** Returns the value of `--name value`, `--name=value` or `-name=value`; the last one wins. Null if it is not given. */
 export function option(args: readonly string[], name: string): string | null {
   let found: string | null = null;
   args.forEach((word, at) => {
@@ -71,7 +70,7 @@ function unwrap(argv: readonly string[]): readonly string[] {
   const first = argv[0];
   if (first === undefined) return argv;
   const program = posix.basename(first);
-  if (/^\w+=/.test(first)) return unwrap(argv.slice(1)); // an assignment, as `env` and shells take it
+  if (/^\w+=/.test(first)) return unwrap(argv.slice(1)); // skip a variable assignment, as `env` and shells do
   const withValue = wrappers[program];
   if (withValue === undefined) return argv;
   let rest = argv.slice(1);
@@ -84,7 +83,7 @@ function withoutOptions(args: readonly string[]): readonly string[] {
   return at === -1 ? [] : args.slice(at);
 }
 
-/** `$NAME` and `${NAME}` and `${NAME:-default}`, as far as the environment knows them. */
+/** Expands `$NAME`, `${NAME}` and `${NAME:-default}`. An unknown variable without a default is left as it is. */
 function expand(word: string, env: Readonly<Record<string, string>>): string {
   return word.replace(
     /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g,
@@ -95,7 +94,7 @@ function expand(word: string, env: Readonly<Record<string, string>>): string {
 
 const keywords = new Set(['then', 'do', 'else', 'elif', 'if', 'while', 'until', '!', '{', '(', 'fi', 'done', '}', ')']);
 
-/** Splits a shell script into its simple commands, each a list of words; enough of sh for what stands in Compose files. */
+/** Splits a shell script into simple commands, each a list of tokens. Covers only the sh syntax common in Compose files. */
 function simpleCommands(script: string, given: Readonly<Record<string, string>>): string[][] {
   const commands: string[][] = [[]];
   const env = { ...given };
@@ -111,7 +110,7 @@ function simpleCommands(script: string, given: Readonly<Record<string, string>>)
   return commands.filter((words) => words.length > 0);
 }
 
-/** Of a command that sets variables for those after it: `NAME=value`, `export NAME=value`. */
+/** Returns the assignments of a command that only sets variables: `NAME=value` or `export NAME=value`. */
 function assignmentsIn(words: readonly string[]): readonly RegExpExecArray[] {
   const found = (words[0] === 'export' ? words.slice(1) : words).map((word) => /^(\w+)=(.*)$/s.exec(word));
   return found.every((match) => match !== null) ? found : [];

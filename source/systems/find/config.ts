@@ -8,35 +8,35 @@ import { onceEachStart } from './each-start.ts';
 import type { CertificateFiles, Finding } from './finding.ts';
 import type { Servers } from './server-trust.ts';
 
-/** How a member was configured, from everything that can be read from outside. Holds secrets. */
+/** A member's configuration, from every source that can be read from outside. Contains secrets. */
 export type MemberConfig = {
   /** Arguments of the member's program. */
   readonly args: readonly string[];
   /** Environment, with the content of `NAME_FILE` under `NAME`. */
   readonly env: Readonly<Record<string, string>>;
-  /** Its configuration file: YAML as a tree, lines as directive → value; null when none could be read. */
+  /** The parsed configuration file: a tree for YAML, directive → value for line formats; null if none could be read. */
   readonly file: Readonly<Record<string, unknown>> | null;
-  /** Certificates that its configuration has, for a client to show. */
+  /** Certificates from the member's configuration that we can present as client certificates. */
   readonly certificates?: Readonly<Partial<Record<'own' | 'postgres', Certificate>>>;
   readonly servers?: Servers;
-  /** Where somebody listens in its container; left out where the configuration names the port. */
+  /** The listening ports in the container; absent if the configuration specifies the port. */
   readonly listening?: readonly number[];
 };
 
-/** A file's text from the container; null where there is none. */
+/** Reads a text file from the container; null if it does not exist. */
 export type ReadFile = {
   (path: string): Promise<string | null>;
-  /** The names in a folder; none where there is no such folder. */
+  /** Lists the names in a directory; empty if it does not exist. */
   list?(path: string): Promise<readonly string[]>;
 };
 
 type Configs = ReturnType<typeof onceEachStart<MemberConfig, [Finding]>>;
-/** Several systems may run in one container, each with its own. */
+/** One cache per system, because a container may run several systems. */
 const configs = new Map<Finding, Configs>();
 
 /**
- * Reads a member's configuration; once for each start of its container, as soon as that is some seconds old. What is
- * not there counts as not configured; an engine that does not answer rejects, and is asked again next time.
+ * Reads a member's configuration. The result is cached per container start, once the container is a few seconds old. A
+ * missing file counts as not configured. If the engine does not respond, this rejects and the next call retries.
  */
 export function memberConfig(engine: Engine, details: ContainerDetails, finding: Finding): Promise<MemberConfig> {
   const known = configs.get(finding) ?? onceEachStart(load);
@@ -44,17 +44,17 @@ export function memberConfig(engine: Engine, details: ContainerDetails, finding:
   return known.read(engine, details, finding);
 }
 
-/** Forgets containers that no longer exist. */
+/** Drops the cached configuration of containers that no longer exist. */
 export function forgetConfigs(engine: Engine, details: readonly ContainerDetails[]): void {
   for (const { keepOnly } of configs.values()) keepOnly(engine, details);
 }
 
-/** What can be told without asking the engine, for when it can't be asked. */
+/** Returns the configuration from the arguments and environment alone, for when the engine cannot be queried. */
 export function outerConfig(details: Startable, finding: Finding): MemberConfig {
   return { args: argsOf(finding, details, details.env), env: details.env, file: null };
 }
 
-/** Instead of what the engine could not tell; a mistake of our own is never taken for that. */
+/** Creates a catch handler that returns a fallback for a `StackError` and rethrows anything else, which is a bug. */
 export const unlessTold =
   <T>(instead: T) =>
   (error: unknown): T => {
@@ -64,7 +64,7 @@ export const unlessTold =
 
 async function load(engine: Engine, details: ContainerDetails, finding: Finding): Promise<MemberConfig> {
   const named = JSON.stringify([details.argv, details.env, details.processes]);
-  // What lies in memory (tmpfs), as a file that was made at the start may, only the container itself can read.
+  // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
   const read: ReadFile = async (path) =>
     (await engine.readFile(details.container.id, path).catch(unlessRefused)) ??
     (details.pid !== null && (named.includes(path) || named.includes(`"${posix.dirname(path)}"`))
@@ -81,7 +81,7 @@ async function load(engine: Engine, details: ContainerDetails, finding: Finding)
     : await ownEnvironment(engine, details, finding).catch(unlessRefused);
   const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, finding, read);
   const { container, pid } = details;
-  // Elsewhere asking takes a command in the container; what the shipped stack publishes is no other program's port.
+  // Listing ports can require an exec in the container. Skip it if the shipped stack publishes the default port.
   const isUsual = isShipped(details.labels) && details.ports.some((one) => one.port === finding.port && one.hostPort);
   const isAsked = pid !== null && !isUsual && finding.door(config)?.port === null;
   const listening = isAsked
@@ -130,7 +130,7 @@ async function configFrom(
   return { args, env, file: await finding.file({ args, env }, read) };
 }
 
-/** Whether there is no need to look at what an entrypoint may have told the program beside what the container says. */
+/** Whether we can skip reading the process's environment, to which an entrypoint may have added variables. */
 const isToldAll = (config: MemberConfig, { argv, labels, pid }: ContainerDetails, finding: Finding): boolean =>
   finding.readsEnvironment !== true ||
   pid === null ||
@@ -152,7 +152,7 @@ async function ownEnvironment(
 
 type Startable = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
 
-/** Arguments of the member's own program, else of the last command: an entrypoint hands on what it was given. */
+/** Returns the arguments of the member's program, or else of the last command, since an entrypoint forwards its own. */
 function argsOf(
   finding: Finding,
   { argv, processes = [] }: Startable,
@@ -163,7 +163,7 @@ function argsOf(
   return ([...commands, ...running].find((command) => finding.runs(bare(command))) ?? commands.at(-1))?.args ?? [];
 }
 
-/** `$(cat /run/secrets/password)` in a word of a script, as the shell fills it in. */
+/** Expands `$(cat /run/secrets/password)` in a script argument, as the shell would. */
 async function withSecrets(word: string, read: ReadFile): Promise<string> {
   const [whole, path] = /\$\(\s*(?:cat\s|<)\s*(\/[^\s)]+)\s*\)/.exec(word) ?? [];
   const text = path === undefined ? null : await read(path);
@@ -175,16 +175,16 @@ async function runInside({ control }: Engine, id: string, argv: readonly string[
   return exitCode === 0 ? output : null;
 }
 
-/** What is not there to be read, or can't be run in this container: an image without `cat`, an engine whose `top` needs `ps` there. */
+/** Returns null if the engine rejects the request: a missing file, an image without `cat`, or without `ps` for `top`. */
 function unlessRefused(error: unknown): null {
   if (error instanceof StackError && error.kind === 'rejected') return null;
   throw error;
 }
 
-/** Words that are places in the container. */
+/** Returns the argument as a one-element list if it is an absolute path, otherwise an empty list. */
 export const absolute = (word: string | null | undefined): readonly string[] => (word?.startsWith('/') ? [word] : []);
 
-/** The first of the files that there is. */
+/** Returns the content of the first file that exists; null if none does. */
 export async function firstOf(paths: readonly string[], read: ReadFile): Promise<string | null> {
   for (const path of paths) {
     const text = await read(path);
@@ -196,11 +196,11 @@ export async function firstOf(paths: readonly string[], read: ReadFile): Promise
 export const parseYaml = async (text: string | null): Promise<MemberConfig['file']> =>
   text === null ? null : (await import('../../engine/yaml.ts')).parseYaml(text);
 
-/** A text at a path of keys in a tree; null when there is none. Numbers and booleans count as text. */
+/** Returns the string at a key path in a tree; null if there is none. Numbers and booleans are converted to strings. */
 export const textAt = (tree: MemberConfig['file'], ...path: readonly string[]): string | null =>
   asText(valueAt(tree, path));
 
-/** The same of a list, or of one text. */
+/** Like `textAt`, for a list or a single value. */
 export function textsAt(tree: MemberConfig['file'], ...path: readonly string[]): readonly string[] {
   const value = valueAt(tree, path);
   return (Array.isArray(value) ? value : [value]).flatMap((entry: unknown) => asText(entry) ?? []);

@@ -28,23 +28,23 @@ import { asSaid, doorSaid, saidAs } from './said.ts';
 import { unreadServers, withoutExposedPasswords } from './server-trust.ts';
 import { usesTls, withPolicy } from './ssl-policy.ts';
 
-/** What should be there, so that what is not can be shown as missing. The caller remembers it. */
+/** The services that should exist, so that absent ones can be shown as missing. The caller keeps it between calls. */
 export type Roster = {
   readonly profile: string | null;
   readonly expected: readonly { readonly service: string; readonly role: ContainerRole }[];
 };
 
 type Options = {
-  /** Compose project; null: the one with the most members. */
+  /** The Compose project; null selects the one with the most members. */
   readonly project: string | null;
   readonly roster?: Roster | null;
-  /** What the project says of itself. */
+  /** The project file, whose settings override auto-discovery. */
   readonly said?: ProjectFile | null;
 };
 
 /**
- * Makes a topology, and the way to every member, out of the engine's containers. Cheap when called again: configuration
- * is read once for each start of a container. Where there is nothing to watch the topology is empty.
+ * Builds the topology and each member's connection details from the engine's containers. Repeated calls are cheap,
+ * because configuration is read once per container start. The topology is empty if there is nothing to monitor.
  */
 export async function discover(
   engine: Engine,
@@ -61,7 +61,7 @@ export async function discover(
   const networkOf = networksOf(details);
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
-      // Member names are JSON values and metric labels, and those of a scaled service have always been the containers'.
+      // Scaled services keep their container names, because member names appear in JSON output and metric labels.
       const isScaled = replicaOf(details.container).replica !== undefined;
       const alone = isScaled ? details.container.name : displayName(details.container);
       const called = role === main ? alone : `${alone}-${role}`;
@@ -109,11 +109,11 @@ export async function discover(
   };
 }
 
-/** Passwords that were withheld must not wait for the engine's next event. */
+/** Retry delay while passwords are withheld, so that they do not have to wait for the next engine event. */
 const rereadAfterMs = 2_000;
 
 type Found = Place & { readonly cluster: Configured | undefined };
-/** All that run in a container; it is known by the first. */
+/** Lists every system that runs in a container, the main one first. */
 function rolesIn({ details, role: main }: Group['containers'][number]) {
   if (main === null || main === 'backend') return [];
   return [main, ...besides(details, main)].map((role) => ({ details, role, main }));
@@ -125,7 +125,7 @@ const noWay = { endpoint: null, credentials: nobody, postgres: null, tls: false 
 const memberKey = ({ system, container }: Member) => `${system} ${container}`;
 const bySystemAndName = (a: Member, b: Member) => (a.system < b.system ? -1 : a.system > b.system ? 1 : byName(a, b));
 
-/** null: it lets nobody in, as a proxy without a page of statistics, and is a container and no more. */
+/** Builds a member's connection details. Null if it has no monitoring endpoint, like a proxy without a stats page. */
 async function reach(
   engine: Engine,
   { details, shared }: Networked,
@@ -144,7 +144,7 @@ async function reach(
   },
 ): Promise<{ readonly way: Access; readonly place: Found; readonly isUnreadRemote: boolean } | null> {
   const { find }: Finds = systems[system];
-  // A file that can't be read just now costs a password, not the member.
+  // If a file cannot be read right now, keep the member and only go without its password.
   const outer = outerConfig(details, find);
   const config = await memberConfig(engine, details, find).catch(unlessTold(outer));
   const found = doorOf(system, config, shared);
@@ -179,7 +179,7 @@ async function reach(
             database: postgres.database,
             ...(config.certificates?.postgres === undefined ? {} : { certificate: config.certificates.postgres }),
           },
-    // It may be said that there is TLS, and not with which certificate.
+    // The project file may enable TLS without naming a certificate.
     tls: isSecured && (config.certificates?.own ?? true),
     ...(door?.path === undefined ? {} : { path: door.path }),
     ...(door?.told === undefined ? {} : { told: door.told }),
@@ -188,7 +188,7 @@ async function reach(
   return { way, place, isUnreadRemote: config === outer && !local && !isShipped(details.labels) };
 }
 
-/** While Compose or Swarm replaces a container, the old and the new one stand for the same place for a moment: the newer counts. */
+/** While Compose or Swarm replaces a container, the old and the new one briefly coexist. Keeps only the newer one. */
 function withoutReplaced({ name, containers }: Group): Group {
   const places = new Map<string, Group['containers'][number]>();
   const age = (entry: Group['containers'][number]) => entry.details.container.startedAt ?? 0;
@@ -204,7 +204,7 @@ function withoutReplaced({ name, containers }: Group): Group {
   return { name, containers: [...places.values()] };
 }
 
-/** Services of the roster that no container stands for. */
+/** Returns placeholders for the expected services that have no container. */
 function missingFrom(group: Group, roster: Roster | null): { containers: Container[]; members: Member[] } {
   const present = new Set(group.containers.map(({ details }) => details.container.service));
   const absent = (roster?.expected ?? []).filter(({ service }) => !present.has(service));

@@ -8,9 +8,9 @@ import type { Door } from './finding.ts';
 type Opened = Omit<Door, 'port' | 'tls'> & { readonly port: number; readonly tls: Tls };
 
 /**
- * Where a member is asked: where its own configuration says, else at its standard port, else at the only one where somebody
- * listens; null: nowhere. What a container exposes is no proof: it may be another program's; nor is who listens in a network
- * that it shares, as that of the machine.
+ * Determines the port on which a member is queried: the configured port, else the default port, else the only listening
+ * port. Null if it has no endpoint. Exposed ports are ignored because they may belong to another program, and so are
+ * listening ports in a shared network namespace, such as the host's.
  */
 export function doorOf(system: Name, config: MemberConfig, shared = false): Opened | null {
   const { door, port, postgres }: System['find'] = systems[system].find;

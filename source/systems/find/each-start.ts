@@ -3,16 +3,16 @@ import type { ContainerDetails, Engine } from '../../engine/types.ts';
 
 type Known<T> = { readonly startedAt: number | null; readonly readAt: number; readonly value: Promise<T> };
 
-/** Until then an entrypoint may still be at work, so what was read is read again. */
+/** An entrypoint may still be writing configuration until the container is this old, so earlier reads are repeated. */
 const settledAfterMs = 15_000;
 
-/** Whether a container is so young that what is read of it may still change. */
+/** Whether the container started so recently that its configuration may still change. */
 export const isYoung = ({ startedAt }: Pick<ContainerDetails['container'], 'startedAt'>): boolean =>
   startedAt !== null && Date.now() - startedAt < settledAfterMs;
 
 /**
- * Reads something of a container once for each of its starts, as soon as that is some seconds old. What fails is read again
- * next time; until then what was read of the same start before counts.
+ * Caches a value per container start; it is reloaded until the container is a few seconds old. A failed load is retried
+ * on the next call, and until then the previous value for the same start is used.
  */
 export function onceEachStart<T, More extends readonly unknown[]>(
   load: (engine: Engine, details: ContainerDetails, ...more: More) => Promise<T>,
@@ -26,7 +26,7 @@ export function onceEachStart<T, More extends readonly unknown[]>(
       const { id, startedAt } = details.container;
       const before = known.get(id);
       const now = Date.now();
-      // What has ended is not read anew: the engine takes its time to read from it.
+      // Do not reload for a stopped container, because the engine is slow to read from it.
       const isSame = before !== undefined && (startedAt === null || before.startedAt === startedAt);
       if (isSame) {
         const isSettled = startedAt === null || before.readAt - startedAt >= waits.settledAfterMs;
@@ -38,11 +38,11 @@ export function onceEachStart<T, More extends readonly unknown[]>(
         if (isSame && error instanceof StackError) return before.value;
         throw error;
       });
-      value.catch(() => {}); // told to whoever asked
+      value.catch(() => {}); // the caller handles the rejection
       known.set(id, { startedAt, readAt: now, value });
       return value;
     },
-    /** Forgets containers that no longer exist. */
+    /** Drops the entries of containers that no longer exist. */
     keepOnly(engine: Engine, details: readonly ContainerDetails[]): void {
       const ids = new Set(details.map(({ container }) => container.id));
       const known = all.get(engine);

@@ -2,8 +2,8 @@ import { tunnelTo } from '../../engine/tunnel.ts';
 import type { ContainerDetails, Endpoint, Engine } from '../../engine/types.ts';
 
 /**
- * How a container's port is reached from here: its published port, else its address where that can be dialled, else a
- * tunnel through the engine. null when there is no way, as for a stopped container that publishes nothing.
+ * Chooses how to reach a container's port: through its published port, else its address if that is routable, else a
+ * tunnel through the engine. Null if there is no route, as for a stopped container that publishes nothing.
  */
 export async function endpointOf(engine: Engine, details: ContainerDetails, port: number): Promise<Endpoint | null> {
   const own = engine.hosts?.of(details.container.id) ?? engine;

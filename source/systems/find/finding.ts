@@ -4,49 +4,49 @@ import type { Access, ContainerDetails, Credentials } from '../../engine/types.t
 import type { Command } from './command.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
 
-/** How a system's members are told from other containers, and how they are reached. */
+/** Describes how to recognise a system's members among containers, and how to connect to them. */
 export type Finding = {
-  /** Its program, as it is run, without `.py` or `.sh`: that makes it certain. */
+  /** Whether the command (without `.py` or `.sh`) is this system's program. A match is conclusive. */
   runs(command: Command): boolean;
-  /** Words in the names of its images. */
+  /** Keywords that appear in the system's image names. */
   readonly words: readonly string[];
-  /** What else gives it away: a variable that only it reads. */
+  /** Checks for other evidence, such as an environment variable that only this system reads. */
   shows?(clues: Clues): boolean;
-  /** Ports that go together, or that only it has; the last resort, for an image of somebody's own. */
+  /** A combination of ports that is specific to this system; the last resort, for custom images. */
   readonly ports?: readonly number[];
 
-  /** It is configured by its environment too, where an entrypoint may put what the container was not told. */
+  /** The system is also configured by environment variables, which an entrypoint may add to those of the container. */
   readonly readsEnvironment?: true;
-  /** Its configuration file, wherever it is; null where there is none, or no need to look: a file costs the engine some 45 ms. */
+  /** Finds and parses the configuration file; null if there is none or it is not needed (each read costs about 45 ms). */
   file(given: Omit<MemberConfig, 'file'>, read: ReadFile): Promise<MemberConfig['file']>;
-  /** The names that a member goes by among its own, and the hosts that it tells others to use. */
+  /** Returns the member's names within its cluster, and the host names that it advertises. */
   names(config: MemberConfig): readonly (string | null)[];
-  /** Of which cluster it is, where that is configured; and the addresses of those who keep its state. */
+  /** Returns the configured cluster name, and the addresses of the servers that store the cluster's state. */
   cluster?(config: MemberConfig): { readonly name: string | null; readonly keptBy: readonly string[] };
-  /** Where it listens unless it is told otherwise. */
+  /** The default port. */
   readonly port: number;
-  /** Where the certificates lie that it, and its Postgres, would take from a client; null: none is asked for. */
+  /** Paths of client certificates that the member and its PostgreSQL would accept; null if none is required. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;
-  /** The certificates of its own port and of its PostgreSQL; null: TLS is off there. */
+  /** The server certificates of the member's own port and of its PostgreSQL; null if TLS is off on that port. */
   serverFiles?(
     config: MemberConfig,
     read: ReadFile,
   ): Promise<Readonly<Partial<Record<'own' | 'postgres', ServerFiles | null>>>>;
-  /** Its own port speaks PostgreSQL's protocol, in which the server says whether it has TLS. */
+  /** The member's own port speaks the PostgreSQL protocol, in which TLS is negotiated. */
   readonly speaksPostgres?: true;
-  /** Where and how it is asked; null: it lets nobody in. */
+  /** Returns the port and credentials for querying the member; null if it has no monitoring endpoint. */
   door(config: MemberConfig): Door | null;
-  /** Whether whoever reaches it may do anything; left out: not known. */
+  /** Whether the member gives full access without authentication; omitted if unknown. */
   trusts?(given: Pick<ContainerDetails, 'argv' | 'env'>): boolean;
-  /** Who its members are by what it keeps elsewhere: where each is, and what would stand in its environment. */
+  /** Lists members from the system's external store, each with its address and equivalent environment variables. */
   members?(access: readonly Access[]): Promise<readonly Named[]>;
-  /** With what it lets itself in at others, by their names or addresses. */
+  /** Returns the credentials that the member uses to connect to other members, by their names or addresses. */
   knows?(config: MemberConfig): readonly Lent[];
-  /** The Postgres behind it, where that has a way of its own. */
+  /** The PostgreSQL server behind the member, if it needs a separate connection. */
   postgres?(config: MemberConfig): Door & { readonly port: number; readonly database: string };
 };
 
-/** `key`: null: in the same file. */
+/** `key` is null if the key is in the certificate file. */
 export type CertificateFiles = { readonly cert: string | null; readonly key: string | null };
 
 /** Paths in the container. */
@@ -60,7 +60,7 @@ export type ServerFiles = {
 };
 
 export type Named = {
-  /** Which nobody else of its system has. */
+  /** Unique within the system. */
   readonly name: string;
   readonly address: string;
   readonly env: Readonly<Record<string, string>>;
@@ -68,26 +68,25 @@ export type Named = {
 
 export type Lent = { readonly system: System; readonly at: readonly string[]; readonly credentials: Credentials };
 
-/** What is looked at where the program tells nothing. `words`: of the image's name. */
+/** Evidence that is used when the program does not identify the system. `words` are the parts of the image name. */
 export type Clues = Pick<ContainerDetails, 'argv' | 'env' | 'ports'> & { readonly words: readonly string[] };
 
 export type Door = {
-  /** Inside the container; null: as usual. */
+  /** The port inside the container; null means the default. */
   readonly port: number | null;
   readonly tls: boolean;
-  /** Where it has TLS beside a plaintext `port`; used when sslmode requires TLS. */
+  /** A TLS port in addition to a plaintext `port`; used when sslmode requires TLS. */
   readonly tlsPort?: number;
-  /** A password may be known that the member does not ask for; a probe that is told so should go on without one. */
+  /** May include a password that the member does not require; a probe that learns this should continue without it. */
   readonly credentials: Credentials;
-  /** Of what is asked by HTTP: the page; left out: the system knows it. */
+  /** The URL path for members that are queried over HTTP; if omitted, the system's default is used. */
   readonly path?: string;
-  /** What its file says and its answers do not, for its own probe; without secrets. */
+  /** Settings from the configuration file that the probe needs but cannot query. Contains no secrets. */
   readonly told?: object;
 };
 
 export const nobody: Credentials = { username: null, password: null };
 
-/** Of `user` and `password`. */
 export const credentialsOf = ({ user, password }: Settings): Credentials => ({
   username: user ?? null,
   password: password ?? null,

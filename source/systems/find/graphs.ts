@@ -2,9 +2,9 @@ import type { Graphs } from '../../base/topology.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { publishedEndpoint } from './endpoints.ts';
 
-/** The Compose project of what `up --observe` starts beside a stack. */
+/** The name of the Compose project that `up --observe` starts next to a stack. */
 export const observerOf = (stack: string): string => `${stack}-observe`;
-/** As compose/observe.yaml has it: another's project may have that name, too. */
+/** The label set in compose/observe.yaml. It is needed because an unrelated project may have the same name. */
 export const observerLabel = 'paws-top.observe';
 
 const doors = [
@@ -12,7 +12,7 @@ const doors = [
   ['prometheus', 9090],
 ] as const;
 
-/** Where a browser on this machine finds the graphs of a stack, if anywhere. */
+/** Finds the local port at which a browser can open the stack's graphs (Grafana, else Prometheus), if any. */
 export async function graphsOf(
   engine: Engine,
   all: readonly ContainerDetails[],

@@ -3,7 +3,7 @@ import { unlessTold } from './config.ts';
 import { onceEachStart } from './each-start.ts';
 import { toldBy } from './recognise.ts';
 
-/** What runs in a container may come late, behind a script that waits for others: until then it is looked at again. */
+/** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
 const patienceMs = 120_000;
 export const lookAgainMs = 10_000;
 
@@ -13,8 +13,8 @@ const running = onceEachStart<readonly Process[], []>(
 );
 
 /**
- * Containers with what runs in them, where their command does not tell whether that is a member. Those of other projects than
- * the one that is watched are left alone: each costs the engine a run of `ps`. One that has ended is what ran in it last.
+ * Adds the process list to containers whose command does not reveal whether they are members. Other projects are
+ * skipped, because each container costs the engine a run of `ps`. A stopped container keeps its last process list.
  */
 export function lookInside(
   engine: Engine,
@@ -27,17 +27,17 @@ export function lookInside(
   return Promise.all(
     all.map(async (details) => {
       if (!isNear(details) || toldBy(details) !== undefined) return details;
-      // One that has ended meanwhile is told of by its event.
+      // If the container has stopped in the meantime, its engine event reports that.
       const processes = await running.read(engine, details).catch(unlessTold([]));
       return { ...details, processes };
     }),
   );
 }
 
-/** Whether a member may still show in one of them. */
+/** Whether a member's process may still appear in one of the containers. */
 export const mayShow = (all: readonly ContainerDetails[]): boolean =>
   all.some((details) => isOpaque(details) && Date.now() - (details.container.startedAt ?? 0) < patienceMs);
 
-/** Running, and neither its command nor its processes tell what it is. */
+/** Whether the container is running but neither its command nor its processes identify it. */
 const isOpaque = (details: ContainerDetails): boolean =>
   details.container.state === 'running' && toldBy(details) === undefined;

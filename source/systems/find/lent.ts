@@ -7,14 +7,14 @@ import { memberConfig, unlessTold } from './config.ts';
 type Found = { readonly details: ContainerDetails; readonly access: Access };
 
 /**
- * Members of which no password was found get it from those who know it: a replica or a Sentinel that of its master, one Patroni
- * that of the others' Postgres.
+ * Fills in missing passwords from other members' configuration: a Redis replica or a Sentinel has the password of its
+ * master, and a Patroni member has the PostgreSQL password of its peers.
  */
 export async function withLent(engine: Engine, found: readonly Found[]): Promise<readonly Access[]> {
   const told = await Promise.all(
     found.map(async ({ details, access }) => {
       const { find }: System = systems[access.member.system];
-      // Whoever's configuration can't be read just now lends nothing.
+      // A member whose configuration cannot be read right now contributes no credentials.
       const config = await memberConfig(engine, details, find).catch(unlessTold(null));
       return {
         access,
@@ -33,7 +33,7 @@ export async function withLent(engine: Engine, found: readonly Found[]): Promise
         address,
       ) === member;
     const own = lent.find(({ system, at }) => system === member.system && at.some(isMember));
-    // Another cluster has a superuser of its own.
+    // Only inherit within a cluster, because each cluster has its own superuser.
     const theirs = peers.find(
       (peer) =>
         peer.access.postgres?.credentials.password != null &&

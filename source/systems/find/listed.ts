@@ -13,7 +13,7 @@ import { memberPolicies } from './member-policies.ts';
 import { withPort } from './ports.ts';
 import { usesTls, withPolicy } from './ssl-policy.ts';
 
-/** The stack that a file of members describes. Names are looked up, since members speak of each other by address. @throws StackError `usage` */
+/** Builds a stack from a member list file. Resolves host names, as members refer to peers by IP. @throws StackError `usage` */
 export async function listedStack({ stack, systems: listed, ssl }: ProjectFile): Promise<Discovered> {
   const found = await Promise.all(
     systemNames.flatMap((system) =>
@@ -39,7 +39,7 @@ export async function listedStack({ stack, systems: listed, ssl }: ProjectFile):
 
 const localhost = ['127.0.0.1', 'localhost', '::1'];
 
-/** Members on one host may refer to each other by its loopback, under any of its names. 127.0.0.2 is a host of its own. */
+/** Members on one host may refer to each other by any name of the loopback address. 127.0.0.2 counts as a separate host. */
 function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly string[] {
   const own = aliases.filter((alias) => isLoopback(alias) && alias === hostOf(alias));
   return isOneHost || own.some((alias) => localhost.includes(alias)) ? [...own, ...localhost] : own;

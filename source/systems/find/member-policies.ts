@@ -7,12 +7,12 @@ import { sslPolicyOf } from './ssl-policy.ts';
 
 type Subject = {
   readonly find: Finding;
-  /** Its entry in the project file, and that file's top level. */
+  /** `settings` is the member's entry in the project file; `defaults` is that file's top level. */
   readonly settings: Settings | undefined;
   readonly defaults: SslSettings | undefined;
   /** Whether its own port has TLS. */
   readonly hasTls: boolean;
-  /** What its configuration says; `unknown`: it has no container, so PostgreSQL is expected to have TLS once a CA is given. */
+  /** TLS settings from the member's configuration. `unknown`: it has no container, so a given CA implies PostgreSQL TLS. */
   readonly servers: Servers | undefined | 'unknown';
   readonly hostNames: readonly string[];
 };
@@ -30,12 +30,12 @@ export async function memberPolicies(subject: Subject): Promise<MemberPolicies> 
       settings: layers,
       defaults,
       hostNames,
-      // A shell's PGSSLMODE is usually set for a server elsewhere, and must not break a stack of containers.
+      // A shell's PGSSLMODE is usually meant for some other server, and must not break a stack of containers.
       usesLibpqDefaults: servers === 'unknown',
     });
   const plaintext = settings?.tls === false ? ({ sslmode: 'disable' } as const) : undefined;
   async function forOwnPort(): Promise<SslPolicy | undefined> {
-    // Beside `tls: false`, the sslmode of a Patroni member is for its PostgreSQL alone.
+    // With `tls: false`, the sslmode of a Patroni member applies only to its PostgreSQL.
     const layers = find.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
     const policy = await sslPolicyOf({ hasTls, ca: found?.own?.ca, settings: layers, defaults, hostNames });
     return policy && requiresTls(policy.mode) && !hasTls ? { ...policy, isTlsAssumed: true } : policy;

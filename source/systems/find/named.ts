@@ -8,12 +8,12 @@ import { toldBy } from './recognise.ts';
 
 type Told = Pick<ContainerDetails, 'env' | 'labels'> & { readonly container: string };
 
-/** By their names: who was named once stays so, though its key lapses when it dies, and its etcd may not answer. */
+/** Members by name. Entries are kept, because a dead member's key expires and etcd may be unreachable. */
 const named = new Map<string, Told>();
 
 /**
- * Containers that tell nothing themselves, and that a system names as its members: each gets what its configuration would say.
- * null: there are none.
+ * Finds unidentified containers that a system has registered as members, and gives each the environment and label that
+ * identify it. Returns all containers, or null if there are no such members.
  */
 export async function withNamed(
   all: readonly ContainerDetails[],

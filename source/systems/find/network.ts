@@ -1,11 +1,11 @@
 import type { ContainerDetails } from '../../engine/types.ts';
 
-/** A container as it is reached, and whether others are reached at the same addresses, by other ports. */
+/** A container with its effective network settings, and whether other containers share its addresses. */
 export type Networked = { readonly details: ContainerDetails; readonly shared: boolean };
 
 /**
- * Who was put into another container's network (`network_mode: service:…`, a pod) has no address of its own: it has that one's,
- * and what that publishes of its ports.
+ * Resolves shared network namespaces (`network_mode: service:…`, a pod). A container in another container's namespace
+ * has no address of its own, so it gets that container's addresses and published ports.
  */
 export function networksOf(all: readonly ContainerDetails[]): (details: ContainerDetails) => Networked {
   const ownerOf = ({ container: { network = '' } }: ContainerDetails): ContainerDetails | undefined => {

@@ -6,11 +6,11 @@ export function portOf(text: string | null | undefined): number | null {
   return match === null ? null : Number(match[1]);
 }
 
-/** A whole number only: Docker's links set REDIS_PORT to `tcp://…`. */
+/** Parses a plain port number only, because Docker links set REDIS_PORT to `tcp://…`. */
 export function wholeNumber(text: string | null | undefined): number | null {
   return /^\d{1,5}$/.test((text ?? '').trim()) ? Number(text) : null;
 }
 
-/** As others write it. */
+/** Formats `host:port`, with brackets around an IPv6 address. */
 export const withPort = (host: string, port: number | string | null): string =>
   `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;

@@ -7,7 +7,7 @@ import { bare, type Command, commandsOf } from './command.ts';
 import { isYoung } from './each-start.ts';
 import type { Finding } from './finding.ts';
 
-/** What is looked at: a container, or a service of a compose file that has none yet. */
+/** A container, or a Compose service that has no container yet. */
 type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> & {
   readonly container: Pick<ContainerDetails['container'], 'image'> &
     Partial<Pick<ContainerDetails['container'], 'project' | 'startedAt'>>;
@@ -15,19 +15,19 @@ type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> 
 };
 
 /**
- * What a container is, from what runs in it, else its image and environment, else its ports; never from the name that
- * somebody gave it. null: none of the systems that are watched, though it may serve one (an exporter, a console).
+ * Identifies a container's system from its program, else its image and environment, else its ports, but never from its
+ * name. Null if it is none of the monitored systems, although it may support one (an exporter, a console).
  */
 export function recognise(details: Recognisable): ContainerRole {
   const told = toldBy(details);
   if (told !== undefined) return told;
   const words = wordsOf(details.container.image, details.container.project);
   const clues = { argv: details.argv, env: details.env, ports: details.ports, words };
-  // `redis-exporter`, not `test-redis`.
+  // Matches `redis-exporter`, but not `test-redis`.
   const isServed = ({ words: own }: Finding) =>
     words.slice(words.findLastIndex((word) => own.includes(word)) + 1).some((word) => helpers.has(word));
   const isShown = lastOf((find) => !isServed(find) && find.shows?.(clues) === true);
-  // What an image could run does not count once it is known to run something else.
+  // Ignore the image and ports once the container is known to run something else.
   if (isShown !== undefined || runsOther(details)) return isShown ?? null;
   return (
     lastOf((find) => !isServed(find) && hasWord(find, words)) ??
@@ -36,7 +36,7 @@ export function recognise(details: Recognisable): ContainerRole {
   );
 }
 
-/** What its label, its command and its processes make certain; undefined: they do not tell. */
+/** Returns the role that the label, command or processes prove; undefined if they are inconclusive. */
 export function toldBy({ argv, env, labels, processes = [] }: Recognisable): ContainerRole | undefined {
   const label = labels[systemLabel];
   if (label !== undefined) return isRole(label) ? label : null;
@@ -49,14 +49,14 @@ export function toldBy({ argv, env, labels, processes = [] }: Recognisable): Con
   );
 }
 
-/** What else runs in the same container, as a Sentinel beside its Redis, or an etcd beside a Patroni. */
+/** Lists the other systems in the same container, such as a Sentinel next to Redis or an etcd next to Patroni. */
 export function besides({ argv, env, labels, processes = [] }: Recognisable, main: ContainerRole): readonly Name[] {
   if (main === null || main === 'backend' || labels[systemLabel] !== undefined) return [];
   const commands = [...commandsOf(argv, env), ...processes.flatMap((process) => commandsOf(process.argv, {}))];
   return [...new Set(commands.flatMap((command) => byProgram(bare(command)) ?? []))].filter((name) => name !== main);
 }
 
-/** Of several in one container that which the others are there for: a proxy for a database, an etcd for a Patroni. */
+/** Picks the main system of a container: a database rather than its proxy, Patroni rather than its etcd. */
 function mainOf(found: readonly Name[]): Name | undefined {
   const isProxy = (name: Name) => (systems[name] as System).writes?.through !== undefined;
   const own = found.filter((name) => !isProxy(name));
@@ -65,8 +65,8 @@ function mainOf(found: readonly Name[]): Name | undefined {
 }
 
 /**
- * It is known what runs there, and for long enough that no script waits for others any more; of one that has ended, as in a
- * crash at its start, that is not known.
+ * Whether the container's processes are known and it has run long enough for any startup script to finish waiting.
+ * False for a stopped container, which may have crashed at startup.
  */
 const runsOther = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
   processes.length > 0 && startedAt !== null && !isYoung({ startedAt });
@@ -75,7 +75,7 @@ function isRole(label: string): label is NonNullable<ContainerRole> {
   return label === 'backend' || (systemNames as readonly string[]).includes(label);
 }
 
-/** Of several the last, which may be there for the others. */
+/** Returns the last matching system, because a later one may support an earlier one and match its keywords too. */
 const lastOf = (is: (find: Finding) => boolean): Name | undefined =>
   systemNames.findLast((name) => is((systems[name] as System).find));
 
@@ -83,7 +83,7 @@ const hasWord = ({ words }: Finding, among: readonly string[]): boolean => words
 const hasPorts = ({ ports = [] }: Finding, exposed: ContainerDetails['ports']): boolean =>
   ports.length > 0 && ports.every((port) => exposed.some((entry) => entry.port === port));
 
-/** Bitnami starts everything by /opt/bitnami/scripts/NAME/run.sh. */
+/** Bitnami images start every program through /opt/bitnami/scripts/NAME/run.sh. */
 const bitnamiName = ({ path }: Command): string | undefined => /\/bitnami\/scripts\/([^/]+)\/run\.sh$/.exec(path)?.[1];
 
 function byProgram(command: Command): Name | undefined {
@@ -91,13 +91,13 @@ function byProgram(command: Command): Name | undefined {
   return lastOf((find) => (script === undefined ? find.runs(command) : hasWord(find, wordsOf(script))));
 }
 
-/** It is certainly no member. */
+/** Whether the command is certainly not a member. */
 const isOther = (command: Command): boolean =>
   bitnamiName(command) !== undefined ||
   others.has(command.program) ||
   wordsOf(command.program).some((word) => helpers.has(word));
 
-/** Programs that an image of one of the systems may be made to run without being a member. */
+/** Programs that may run in a monitored system's image without being a member. */
 const others = new Set(
   `etcdctl etcdutl redis-cli redis-benchmark redis-check-aof redis-check-rdb valkey-cli patronictl patroni_raft_controller
    psql pg_dump pg_dumpall pg_basebackup pg_isready pgbench postgres pgbouncer haproxy confd nginx envoy traefik keepalived vip-manager
@@ -106,14 +106,14 @@ const others = new Set(
   ),
 );
 
-/** Words in the name of an image or program that serves a system without being a member of it. */
+/** Keywords in the name of an image or program that supports a system without being a member of it. */
 const helpers = new Set(
   `exporter commander insight redisinsight ui web webui browser admin dashboard console cli client ctl operator proxy
    haproxy pgbouncer confd keeper etcdkeeper backup restore adapter metrics manager controller workbench benchmark
    bench test loader seed migrate twemproxy predixy envoy api app worker gateway`.split(/\s+/),
 );
 
-/** Of an image that Compose has built `PROJECT-service` tells what it is, not the folder's name. */
+/** Splits an image name into keywords, without the project prefix of an image that Compose built (`PROJECT-service`). */
 function wordsOf(image: string, project: string | null = null): string[] {
   const name =
     image
@@ -123,5 +123,5 @@ function wordsOf(image: string, project: string | null = null): string[] {
       .pop() ?? '';
   const own = project !== null && /^[-_]/.test(name.slice(project.length)) && name.startsWith(project);
   const words = (own ? name.slice(project.length + 1) : name).toLowerCase().split(/[-_.]+/);
-  return words.map((word) => word.replace(/\d+$/, '')); // patroni1
+  return words.map((word) => word.replace(/\d+$/, '')); // patroni1 → patroni
 }

@@ -13,21 +13,21 @@ import { recognise } from './recognise.ts';
 export const [projectFileName] = projectFileNames;
 const folderLabel = 'com.docker.compose.project.working_dir';
 
-/** The folder of a project's compose file, as Compose has noted it; null: no container says. */
+/** Returns the directory of a project's compose file from the Compose label; null if no container has the label. */
 export const folderOf = (containers: readonly ContainerDetails[]): string | null =>
   containers.find(({ labels }) => labels[folderLabel] !== undefined)?.labels[folderLabel] ?? null;
 
-/** null: there is none. */
+/** Returns the path of the project file in a directory; null if there is none. */
 export const projectFileIn = (folder: string): string | null =>
   projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
-/** The shipped stack's folder is inside the installed package, and containers that Compose did not make have no folder. */
+/** True for the shipped stack, whose directory is inside the installed package, and for containers not made by Compose. */
 export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
   isShipped(labels) || labels[folderLabel] === undefined;
 
 /**
- * The project file of the stack with these containers. It is read at each survey, so that a change applies at once.
- * `all`: every container of the engine. `folder`: the current directory; null to read no file from there.
+ * Loads the project file for the stack with these containers. It is read on every survey, so changes apply at once.
+ * `all`: every container of the engine. `folder`: the current directory, or null to read no file from it.
  * @throws StackError `usage`
  */
 export async function saidOf(
@@ -48,7 +48,7 @@ export async function saidOf(
   return { ...file, isInCurrentFolder: dirname(file.path) === folder };
 }
 
-/** The file beside the compose file, then the one in the current directory if it applies to this stack. */
+/** Returns the project file next to the compose file, then the one in the current directory if it applies to this stack. */
 function projectFilesOf(
   containers: readonly ContainerDetails[],
   all: readonly ContainerDetails[],
@@ -71,7 +71,7 @@ function projectFilesOf(
 
 const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recognise(details));
 
-/** Of the same project alone: others have a `db`, too. */
+/** Returns a container's entry in the project file, but only for the file's own project: others may have a `db` too. */
 export function saidAs(
   { path, services, isInCurrentFolder }: ProjectFile,
   details: ContainerDetails,
@@ -84,7 +84,7 @@ export function saidAs(
   return applies ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
 }
 
-/** Warns of entries under `services` that match no container and none of the services that the compose file `declares`. */
+/** Warns about entries under `services` that match no container and no service in the compose file (`declared`). */
 export function warnOfUnknownServices(
   { services, describeService }: ProjectFile,
   containers: readonly ContainerDetails[],
@@ -99,8 +99,8 @@ export function warnOfUnknownServices(
 }
 
 /**
- * Containers as what they were said to be. Who is found to be that anyway is left as it is: more may be known of it than one word,
- * and more than one system may run in it.
+ * Labels containers with the system that the project file assigns to them. A container already recognised as that
+ * system is left alone, because discovery may know more about it and it may run several systems.
  */
 export const labelled = (said: ProjectFile, containers: readonly ContainerDetails[]): readonly ContainerDetails[] =>
   containers.map((details) => {
@@ -109,14 +109,14 @@ export const labelled = (said: ProjectFile, containers: readonly ContainerDetail
     return { ...details, labels: { ...details.labels, [systemLabel]: system } };
   });
 
-/** The members that a file lists by address. */
+/** Returns the members that the project file lists by address. */
 export async function listedMembersOf(file: ProjectFile): Promise<Discovered> {
   const found = await (await import('./listed.ts')).listedStack(file);
   if (file.systems.patroni === undefined || file.systems.patroni.settings.postgres?.port !== undefined) return found;
   return (await import('../patroni/ask/postgres-ports.ts')).withPostgresPorts(found);
 }
 
-/** With members that have no container; one that has one after all is asked there. */
+/** Adds the members listed by address. A listed member that was also discovered is queried through its container. */
 export async function withMembers(found: Discovered, said: ProjectFile): Promise<Discovered> {
   if (Object.keys(said.systems).length === 0) return found;
   const { access, againMs } = await listedMembersOf(said);
@@ -131,7 +131,7 @@ export async function withMembers(found: Discovered, said: ProjectFile): Promise
   };
 }
 
-/** Where and how a member, and its Postgres, is asked, as it was said; ports are those in the container. */
+/** Returns the project file's connection settings for a member and its PostgreSQL. Ports are container ports. */
 export function doorSaid(
   said: ProjectFile | null,
   details: ContainerDetails,
@@ -158,6 +158,6 @@ const doorIn = ({ port, tls, database, user, password }: Settings): Door => ({
   },
 });
 
-/** What was found, with what was said of it in its place. */
+/** Applies the project file's overrides to discovered settings. */
 export const asSaid = <Found extends { readonly credentials: Credentials }>(found: Found, said?: Door): Found =>
   said === undefined ? found : { ...found, ...said, credentials: { ...found.credentials, ...said.credentials } };

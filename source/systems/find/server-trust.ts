@@ -6,7 +6,7 @@ import type { MemberConfig, ReadFile } from './config.ts';
 import type { Finding, ServerFiles } from './finding.ts';
 import { parseCertificates } from './ssl-policy.ts';
 
-/** The ports at which a member's configuration turns TLS on, each with the CAs that verify it where there are any. */
+/** The ports on which a member's configuration enables TLS, each with the CAs that verify the server, if any. */
 export type Servers = Readonly<Partial<Record<'own' | 'postgres', { readonly ca: readonly string[] | undefined }>>>;
 
 export async function readServers(
@@ -19,19 +19,19 @@ export async function readServers(
   };
 }
 
-/** While a member's files cannot be read, a CA that its command or environment names leaves no server trusted. */
+/** Fallback while a member's files are unreadable: if its command or environment names a CA, no server is trusted. */
 export async function unreadServers(find: Finding, config: MemberConfig): Promise<Servers> {
   const { own, postgres } = (await find.serverFiles?.(config, async () => null)) ?? {};
   const trust = ({ clientCa, serverCa }: ServerFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };
 }
 
-/** For a member on another machine whose files could not be read: they may name a CA, so no password crosses the network yet. */
+/** Withholds the passwords of a remote member whose files could not be read, since those files may require a CA check. */
 export function withoutExposedPasswords(access: Access): Access {
   function protect<Port extends Pick<Access, 'endpoint' | 'credentials'>>(port: Port): Port {
     if (port.endpoint === null || isTunnel(port.endpoint.via)) return port;
     const { mode, ca } = port.endpoint.ssl ?? {};
-    // The files cannot change a mode that verifies, nor one with which the user has turned verification off.
+    // The files cannot override a verifying mode, or a mode with which the user has turned verification off.
     const isDecided = isVerifying(mode) || (mode !== undefined && mode !== 'require' && ca === undefined);
     return isDecided ? port : { ...port, credentials: { ...port.credentials, password: null } };
   }
@@ -39,11 +39,11 @@ export function withoutExposedPasswords(access: Access): Access {
 }
 
 /**
- * The CAs in a member's own configuration that verify it; undefined: there is none.
+ * Returns the CAs in a member's own configuration that verify its certificate; undefined if there are none.
  *
- * A server's CA setting (`ssl_ca_file`, `tls-ca-cert-file`, `trusted-ca-file`) says who signs its clients' certificates,
- * which need not be who signed its own. So that CA counts only if it issued the certificate in the member's own files.
- * These come through the engine: whoever answers at the member's port has no say in whether it is verified.
+ * A server's CA setting (`ssl_ca_file`, `tls-ca-cert-file`, `trusted-ca-file`) names the issuer of client certificates,
+ * which may differ from its own issuer. That CA is therefore only used if it issued the certificate in the member's
+ * files. The files come through the engine, so the peer on the member's port cannot influence whether it is verified.
  */
 async function readServerCa(files: ServerFiles, read: ReadFile): Promise<readonly string[] | undefined> {
   const certificatesIn = async (path: string | null | undefined) =>

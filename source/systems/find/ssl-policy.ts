@@ -9,11 +9,11 @@ import type { Access, Endpoint, SslPolicy } from '../../engine/types.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** What is known about one of a member's ports. */
+/** The TLS-related facts about one of a member's ports. */
 export type Listener = {
   /** Whether its configuration turns TLS on. */
   readonly hasTls: boolean;
-  /** PEM texts of the CAs in its own configuration that verify it; empty: they could not be read. */
+  /** The CAs (PEM) in the member's own configuration that verify the server; empty if they could not be read. */
   readonly ca?: readonly string[] | undefined;
   /** The entries of the project file that apply to it, the most specific first. */
   readonly settings: readonly (SslSettings | undefined)[];
@@ -64,7 +64,7 @@ const settingsFrom = (mode: string | undefined, rootCert: string | undefined, na
   ...(rootCert ? { sslrootcert: rootCert } : {}),
 });
 
-/** The PEM text of a CA file; `system` stands for itself. @throws StackError `usage` */
+/** Reads a CA file as PEM text. The value `system` is returned unchanged. @throws StackError `usage` */
 async function readRootCert(path: string): Promise<string> {
   if (path === 'system') return path;
   const text = await (await import('../../engine/text-file.ts')).readText(path).catch((error: unknown) => {
@@ -89,13 +89,13 @@ export function parseCertificates(text: string): readonly X509Certificate[] {
 export const withPolicy = (endpoint: Endpoint | null, ssl: SslPolicy | undefined): Endpoint | null =>
   endpoint === null || ssl === undefined ? endpoint : { ...endpoint, ssl };
 
-/** Whether a port that cannot negotiate (HTTP, gRPC, Redis) is spoken to with TLS. */
+/** Whether to use TLS on a port whose protocol cannot negotiate it (HTTP, gRPC, Redis). */
 export const usesTls = (ssl: SslPolicy | undefined, hasTls: boolean): boolean =>
   ssl === undefined ? hasTls : requiresTls(ssl.mode) || (hasTls && ssl.mode !== 'disable');
 
 /**
- * A proxy's port that passes TCP on to any of these PostgreSQL servers. It accepts what any of them is accepted with, and
- * the proxy's own names.
+ * Sets the SSL policy for a proxy port that forwards TCP to any of these PostgreSQL servers. The policy accepts every
+ * certificate that is valid for one of the servers, and also the proxy's own host names.
  */
 export function throughProxy(endpoint: Endpoint | null, proxy: Access, servers: readonly Access[]): Endpoint | null {
   const policies = servers.flatMap(({ postgres }) => (postgres?.endpoint ? [postgres.endpoint.ssl] : []));

@@ -22,13 +22,13 @@ import { labelled, listedMembersOf, saidOf, warnOfUnknownServices, withMembers }
 type SurveyOptions = {
   readonly project: string | null;
   readonly hurried?: boolean;
-  /** Takes the place of the current directory, as in `saidOf`. */
+  /** Replaces the current directory, as in `saidOf`. */
   readonly folder?: string | null;
 };
 
 /**
- * Discovery, with the roster that the compose files behind the containers tell, where they can be read from here. `hurried`:
- * what only Compose can read is had by a later survey, which is asked for.
+ * Runs discovery, taking the expected services from the containers' compose files if those are readable from here. With
+ * `hurried`, it does not wait for files that only Compose can parse, and requests another survey instead.
  */
 export async function survey(
   engine: Engine,
@@ -39,14 +39,14 @@ export async function survey(
   const looked = await lookInside(engine, listed, wanted);
   const chosen = chooseStack(looked, wanted);
   const watched = chosen.containers.map((entry) => entry.details);
-  // Where nothing is known, a file may say what there is.
+  // If no stack was recognised, a project file may still define one.
   const said = await saidOf(watched.length > 0 || wanted !== null ? watched : looked, looked, folder);
   const details = said === null ? looked : labelled(said, looked);
-  // What it says does not make another stack the larger.
+  // Labels from the project file must not change which stack is chosen.
   const project = said === null || chosen.name === '' ? wanted : chosen.name;
   const { containers } = said === null ? chosen : chooseStack(details, project);
   const own = containers.map((entry) => entry.details);
-  // Each host has a compose file of its own.
+  // Skip this with several hosts, because each has its own compose file.
   const written = engine.hosts === undefined ? await writtenFor(own) : null;
   const known = written?.known ?? (hurried ? undefined : await written?.asked);
   const isAsked = written !== null && known === undefined;
@@ -64,7 +64,7 @@ export async function survey(
   return { ...all, topology, ...again, ...(shipped ? { shipped: true } : {}) };
 }
 
-/** Compose takes some 100 ms to read a project. */
+/** Compose takes about 100 ms to parse a project. */
 const askedWithinMs = 300;
 
 type Written = { readonly file: ComposeFile; readonly active: readonly string[] };
@@ -89,11 +89,11 @@ function rosterFrom(
   };
 }
 
-/** `known` as soon as it is; null: it can't be read from here, and the roster is then what was seen. */
+/** `known` is set once parsed. It is null if the files are unreadable; then only observed services are expected. */
 type Reading = { known?: Written | null; readonly asked: Promise<Written | null> };
 const read = new Map<string, Promise<Reading>>();
 
-/** Read once for each time that containers are made: they are what the files made of them, whatever is typed there later. */
+/** Reads the compose files once per config hash, because later edits do not affect the containers that already exist. */
 async function writtenFor(containers: readonly ContainerDetails[]): Promise<Reading | null> {
   const made = containers.find(({ labels }) => filesBehind(labels) !== null);
   const files = made && filesBehind(made.labels);
@@ -129,13 +129,13 @@ async function readWritten(files: ComposeFiles, project: string | null): Promise
   }
 }
 
-/** Another machine's path, gone, or nothing that Compose can read: the doctor tells. */
+/** Returns null if the files are on another machine, deleted or invalid. The doctor reports those problems. */
 function unlessOurs(error: unknown): null {
   if (error instanceof StackError) return null;
   throw error;
 }
 
-/** What a service of a compose file is, whether a container of it exists or not. */
+/** Identifies the role of a Compose service, whether or not it has a container. */
 export function roleOf(service: ComposeService): ReturnType<typeof recognise> {
   return recognise({
     argv: service.argv,

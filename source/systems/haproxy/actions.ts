@@ -53,7 +53,7 @@ const placesOf = ({ member }: Pick<Target, 'member'>, { snapshot }: Seen): reado
     route.servers.map((server) => ({ route, server })),
   );
 
-/** `primary/patroni1`, as HAProxy's own commands have it. */
+/** Formats `primary/patroni1`, as in HAProxy's own commands. */
 const nameOf = ({ route, server }: Place): string => `${route.name}/${server.name}`;
 
 const chosen = ({ targets: [target], input }: Given, seen: Seen): Place | null =>
@@ -67,7 +67,7 @@ async function run(running: Running, { action: state, result }: Order): Promise<
   const missing = new StackError('precondition', `${member} no longer has that server`);
   if (place === null) throw missing;
   const name = serverNameOf(place);
-  // Bringing a server back needs neither the journal nor its lock, so that nothing stands in its way.
+  // Re-enabling a server uses neither the journal nor its lock, so that nothing can block it.
   if (state !== 'ready') await settleFirst(means);
   const access = await wayTo(means, 'haproxy', member);
   const before = await readServer(access, name);

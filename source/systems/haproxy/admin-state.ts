@@ -23,15 +23,15 @@ async function withPage<T>(access: Access, ask: (page: Statistics) => Promise<T>
   return probe.ask().finally(() => probe.close());
 }
 
-/** The server at this moment; null if HAProxy has none of that name. @throws StackError */
+/** Reads a server's current state; null if HAProxy has no server of that name. @throws StackError */
 export async function readServer(access: Access, { backend, server }: ServerName): Promise<HaproxyServer | null> {
   const { routes } = await withPage(access, (page) => page.read());
   return routes.find(({ name }) => name === backend)?.servers.find(({ name }) => name === server) ?? null;
 }
 
 /**
- * The form actions that lead to a state. A server leaves maintenance as UP until its next check (src/server.c, srv_update_status),
- * which would send writes to a replica. So it is drained and marked down first, and has to pass its checks.
+ * Returns the form actions that put a server into a state. A server leaves maintenance as UP until its next check
+ * (src/server.c, srv_update_status), which would send writes to a replica, so it is drained and marked down first.
  */
 export const actionsFor = (server: HaproxyServer, state: AdminState): readonly string[] =>
   state === 'ready' && adminStateOf(server) === 'maint' ? ['drain', 'hdown', 'ready'] : [state];
@@ -47,7 +47,7 @@ export async function setAdminState(
   state: AdminState,
 ): Promise<HaproxyServer> {
   for (const action of actionsFor(before, state)) {
-    // Without a health check, nothing would bring it up again.
+    // Without a health check, nothing would mark the server as up again.
     if (action === 'hdown' && (await readServer(access, name))?.check == null) continue;
     await withPage(access, (page) => page.order(formOf(name, action)));
     if (action !== 'hdown') await withPage(access, ({ drains }) => drains[action === 'drain' ? 'add' : 'delete'](name));
@@ -77,7 +77,7 @@ export async function restoreState(access: Access, { data }: SystemUndo): Promis
   try {
     await setAdminState(access, name, server, state);
   } catch (error) {
-    // A page that accepts no changes has not accepted ours either.
+    // A stats page that denies changes must also have denied the change that we are undoing.
     if (isDenied(error) && adminStateOf(server) === state) return null;
     throw error;
   }

@@ -3,17 +3,16 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import type { Below } from '../system.ts';
 import type { HaproxyRoute, HaproxyServer } from './claim.ts';
 
-/** The databases that a route's servers are, and who of them takes writes. */
+/** Maps the servers of an HAProxy backend to database members, and identifies the leader among them. */
 export type Behind = {
-  /** A server's member; its own name where no member here is it. */
+  /** Returns the member name of a server, or its HAProxy name if it matches no member. */
   readonly nameOf: (server: HaproxyServer) => string;
-  /** null: nobody that is seen. */
+  /** Null if none of the servers is a known leader. */
   readonly leader: string | null;
 };
 
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
-/** A leader of none of the servers is no leader here. */
 export function behind({ servers }: HaproxyRoute, { patroni, redis }: Snapshot, below: Below): Behind {
   const databases: readonly (readonly Addressed[])[] = [patroni ?? [], redis ?? []];
   const memberOf = ({ address, name }: HaproxyServer) =>

@@ -3,7 +3,7 @@ import type { Difference } from '../../stack/differences.ts';
 import { fact, pairs, tell } from '../kit/changes.ts';
 import type { HaproxyReport } from './rules.ts';
 
-/** Whom each backend sends to. */
+/** Lists changes in the servers to which each backend sends traffic. */
 export const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly Difference[] =>
   pairs(old.members, now.members).flatMap(({ was, is }) =>
     is.routes.flatMap(({ name, to }) => {

@@ -1,25 +1,25 @@
 import type { Wants } from './configuration.ts';
 import { argumentsOf, type Line, optionOf } from './sections.ts';
 
-/** Which role passes a backend's health check. The last `option` that names a kind of check counts. */
+/** Returns the role that passes a backend's health check. The last `option` that names a check type wins. */
 export function rolePassedBy(lines: readonly Line[]): Wants {
   const [kind, ...request] = argumentsOf(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
   if (kind !== 'httpchk') return redisRole(lines);
   const sent = argumentsOf(lines, 'http-check', 'send').flatMap((words) => optionOf(words, 'uri') ?? []);
   const role = patroniRole(sent.at(-1) ?? request.find((word) => word.startsWith('/')) ?? '/');
-  // A check that expects a refusal passes the other members, including those that are not running.
+  // A check that expects a failure status passes all other members, including those that are not running.
   const expected = argumentsOf(lines, 'http-check', 'expect').map(expectationOf).at(-1);
   const isInverted = expected?.match === 'status' && expected.pattern === (expected.isNegated ? '200' : '503');
   return isInverted ? (role === 'writes' ? 'reads' : null) : role;
 }
 
-/** Patroni's REST API answers 200 to these only in that role (patroni docs/rest_api.rst). */
+/** Patroni's REST API returns 200 for these paths only in the corresponding role (patroni docs/rest_api.rst). */
 function patroniRole(path: string): Wants {
   if (/^\/(primary|master|leader|read-write|)(\?|$)/.test(path)) return 'writes';
   return /^\/(replica|read-only|sync|async|quorum)/.test(path) ? 'reads' : null;
 }
 
-/** Any `expect` may name the role: the manual's own Redis check goes on to expect the answer to QUIT ("option tcp-check"). */
+/** Any `expect` may name the role, not just the last: the manual's Redis check ends with QUIT ("option tcp-check"). */
 function redisRole(lines: readonly Line[]): Wants {
   const roles = argumentsOf(lines, 'tcp-check', 'expect').flatMap((words): Wants[] => {
     const { match, pattern, isNegated } = expectationOf(words);
@@ -31,7 +31,7 @@ function redisRole(lines: readonly Line[]): Wants {
   return roles.at(-1) ?? null;
 }
 
-/** Each of these takes one argument, and may stand before or after the match. */
+/** Each of these options takes one argument and may come before or after the match. */
 const expectOptions = /^(comment|min-recv|ok-status|error-status|tout-status|on-success|on-error|status-code)$/;
 
 /** `expect [options] [!] <match> <pattern>` */

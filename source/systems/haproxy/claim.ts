@@ -4,20 +4,20 @@ import type { HaproxyConfiguration, RouteConfiguration, Wants } from './configur
 export type HaproxyServer = {
   readonly name: string;
   readonly address: string | null;
-  /** `UP`, `DOWN`, `MAINT`, `DRAIN`, `NOLB`, `no check`; on its way: `UP 1/3`. */
+  /** `UP`, `DOWN`, `MAINT`, `DRAIN`, `NOLB`, `no check`, or a transitional state such as `UP 1/3`. */
   readonly status: string;
   readonly sessions: number;
-  /** Gets something only when no other can. */
+  /** A backup server gets traffic only when no other server is available. */
   readonly backup: boolean;
-  /** Why it is as it is: `L7STS 503`; null: it is not asked. */
+  /** The result of the last health check, such as `L7STS 503`; null if the server is not checked. */
   readonly check: string | null;
-  /** paws-top drained it, which `status` does not show while it is DOWN. */
+  /** paws-top drained the server. `status` does not show this while the server is DOWN. */
   readonly isDrained?: true;
-  /** The configuration has it in maintenance from the start. */
+  /** The configuration starts the server in maintenance (`disabled`). */
   readonly isSpare?: true;
 };
 
-/** One backend, and what its clients get. */
+/** One HAProxy backend with its servers and sessions. */
 export type HaproxyRoute = {
   readonly name: string;
   readonly wants: Wants;
@@ -29,7 +29,7 @@ export type HaproxyRoute = {
 
 export type HaproxyClaim = { readonly routes: readonly HaproxyRoute[] };
 
-/** `show stat` as CSV, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
+/** Parses the CSV of `show stat`, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
 export function parseStats(
   csv: string,
   { routes }: Pick<HaproxyConfiguration, 'routes'>,
@@ -71,23 +71,23 @@ export function parseStats(
   };
 }
 
-/** A field with commas stands in quotes, which are doubled inside of it. */
+/** Splits a CSV line. A field with commas is quoted, and quotes inside it are doubled. */
 const fieldsOf = (line: string): readonly string[] =>
   [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
     ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? '',
   );
 
-/** Gets traffic now: `UP`, on its way down, or without a check. */
+/** Whether the server gets traffic now: it is `UP` (even if going down) or has no check. */
 export const getsTraffic = ({ status }: HaproxyServer): boolean => /^(UP|no check)/.test(status);
 
-/** Whom new sessions go to: backups only where nobody else can. */
+/** Returns the servers that get new sessions. A backup is used only if no other server is up. */
 export function receivers({ servers }: HaproxyRoute): readonly HaproxyServer[] {
   const up = servers.filter(getsTraffic);
   const first = up.filter(({ backup }) => !backup);
   return first.length > 0 ? first : up.slice(0, 1);
 }
 
-/** As the statistics page takes it (HAProxy src/stats-html.c). */
+/** The action names of the stats page (HAProxy src/stats-html.c). */
 export type AdminState = 'drain' | 'maint' | 'ready';
 
 /** The state that an operator has set. `MAINT (resolution)`, `MAINT (via …)` and `DRAIN (agent)` have other causes. */
@@ -96,5 +96,5 @@ export function adminStateOf({ status, isDrained }: HaproxyServer): AdminState {
   return isDrained || /^DRAIN(?! \(agent)/.test(status) ? 'drain' : 'ready';
 }
 
-/** These take precedence in `status` over the state that an operator has set (src/stats-proxy.c). */
+/** Whether `status` has a value that takes precedence over the state that an operator has set (src/stats-proxy.c). */
 export const hidesAdminState = ({ status }: HaproxyServer): boolean => /^(DOWN|NOLB|MAINT \()/.test(status);

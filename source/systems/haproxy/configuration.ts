@@ -4,8 +4,8 @@ import { type Listener, listenersOf } from './listeners.ts';
 import { argumentsOf, type Env, type Line, optionOf, type Section, sectionsOf } from './sections.ts';
 
 /**
- * What haproxy.cfg says that the statistics do not: where these are, what a server is asked before it gets traffic, and how
- * long a change takes to be noticed. (HAProxy configuration manual, 2.2 "Quoting and escaping", 4.2 "stats", "option httpchk", 5.2.)
+ * The parts of haproxy.cfg that the statistics lack: the stats endpoint, each backend's health check, and how long a
+ * change takes to be noticed (configuration manual, 2.2 "Quoting and escaping", 4.2 "stats", "option httpchk", 5.2).
  */
 export type HaproxyConfiguration = {
   readonly stats: StatsDoor | null;
@@ -15,7 +15,7 @@ export type HaproxyConfiguration = {
 export type StatsDoor = {
   readonly port: number;
   readonly tls: boolean;
-  /** The `crt` and `ca-file` of its `bind`, where it names a CA. */
+  /** The `crt` and `ca-file` of the `bind` line; present only if it names a CA. */
   readonly files?: ServerFiles;
   /** `/`, `/haproxy?stats`. */
   readonly uri: string;
@@ -23,22 +23,22 @@ export type StatsDoor = {
   readonly password: string | null;
 };
 
-/** Whom a check lets through: who takes writes, who follows; null: whoever answers, or it is not told. */
+/** The role that passes a backend's check: the primary (`writes`) or replicas (`reads`); null if any or unknown. */
 export type Wants = 'writes' | 'reads' | null;
 
 export type RouteConfiguration = {
   readonly wants: Wants;
-  /** Address and port by the server's name. */
+  /** Maps each server name to its address and port. */
   readonly servers: Readonly<Record<string, string>>;
-  /** Until one that passes its check gets something, ms. */
+  /** Maximum time until a server that passes its checks gets traffic, in ms. */
   readonly inAfterMs: number;
-  /** Where clients come in. */
+  /** The port that clients connect to. */
   readonly port: number | null;
   /** The servers that the configuration itself puts into maintenance. */
   readonly disabled?: readonly string[];
 };
 
-/** `text` is all of its files, in the order in which it loads them. */
+/** `text` is all of HAProxy's configuration files, concatenated in load order. */
 export function parseHaproxy(text: string, env: Env): HaproxyConfiguration {
   const sections = sectionsOf(text, env);
   const routes = sections.flatMap((section) => {
@@ -48,7 +48,7 @@ export function parseHaproxy(text: string, env: Env): HaproxyConfiguration {
   return { stats: statsOf(sections), routes: Object.fromEntries(routes) };
 }
 
-/** A proxy with `stats` lines of its own comes first. Those of `defaults` take effect only in HTTP mode. */
+/** Finds the stats endpoint, preferring a proxy with its own `stats` lines. Those of `defaults` apply only in HTTP mode. */
 function statsOf(sections: readonly Section[]): StatsDoor | null {
   const hasStats = (lines: readonly Line[]) => argumentsOf(lines, 'stats').length > 0;
   const isHttp = ({ lines }: Section) => argumentsOf(lines, 'mode').at(-1)?.[0] === 'http';
@@ -94,7 +94,7 @@ function routeOf(section: Section, all: readonly Section[]): RouteConfiguration 
   };
 }
 
-/** Each with the options of the `default-server` lines above it, then its own. */
+/** Lists a section's servers, each with the options of the preceding `default-server` lines followed by its own. */
 function serversOf({ lines }: Section): readonly Server[] {
   return lines.flatMap(([keyword, name = '', ...rest], at) => {
     if (keyword !== 'server' && keyword !== 'server-template') return [];

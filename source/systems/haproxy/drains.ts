@@ -6,20 +6,19 @@ import type { Access } from '../../engine/types.ts';
 import { codeOf } from '../kit/failures.ts';
 import { adminStateOf, type HaproxyClaim, type HaproxyServer, hidesAdminState } from './claim.ts';
 
-/** A server as HAProxy's commands name it. */
 export type ServerName = { readonly backend: string; readonly server: string };
 
-/** Uptime is in whole seconds, and its request takes time. */
+/** The computed start time varies, because uptime is in whole seconds and requesting it takes time. */
 const startToleranceMs = 3_000;
 
 /**
- * The drains that paws-top has set at one HAProxy. A drained server that fails its check is reported as DOWN, and no field of the
- * statistics tells it from any other (src/stats-proxy.c), so they are kept on disk: one empty file each, named after the server and
- * the start of the HAProxy process, with which a drain ends.
+ * Tracks the drains that paws-top has set on one HAProxy. A drained server that fails its check is reported as DOWN,
+ * and no statistics field reveals the drain (src/stats-proxy.c). Each drain is therefore stored as an empty file, named
+ * after the server and the start time of the HAProxy process, because a restart ends the drain.
  */
 export function openDrains({ member, endpoint }: Access, readStartTime: () => Promise<number>) {
   const proxy = member.container || `${endpoint?.host}:${endpoint?.port}`;
-  // No Compose project has a name that begins with a dot.
+  // This cannot collide with a stack's directory, because no Compose project name begins with a dot.
   const folder = join(stackDir(process.env, '.haproxy-drains'), digestOf(proxy));
   const keyOf = ({ backend, server }: ServerName): string => digestOf(`${backend}/${server}`);
   const list = (): Promise<readonly string[]> =>
@@ -38,7 +37,7 @@ export function openDrains({ member, endpoint }: Access, readStartTime: () => Pr
     },
     /** Marks the drained servers that are DOWN, and forgets drains that have visibly ended. */
     async annotate(read: () => Promise<HaproxyClaim>): Promise<HaproxyClaim> {
-      // Listed first, so that statistics from before a drain cannot end it.
+      // List the files first, so that statistics read before a drain cannot delete its file.
       const files = (await list()).filter((file) => /-\d+$/.test(file));
       const claim = await read();
       if (files.length === 0) return claim;

@@ -11,7 +11,7 @@ export async function readConfiguration(args: readonly string[], read: ReadFile)
   return texts.length === 0 ? null : texts.join('\n');
 }
 
-/** Each `-f`, and everything after `--`; `-C` is the folder that they are relative to (management guide, "Starting HAProxy"). */
+/** Returns each `-f` path and all paths after `--`, resolved against `-C` (management guide, "Starting HAProxy"). */
 function pathsIn(args: readonly string[]): readonly string[] {
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   const valuesOf = (flag: string) => args.slice(0, end).filter((_, at) => args[at - 1] === flag);
@@ -21,9 +21,9 @@ function pathsIn(args: readonly string[]): readonly string[] {
     .filter(posix.isAbsolute);
 }
 
-/** Of a folder, HAProxy loads the files that end in `.cfg` and are not hidden, in lexical order. */
+/** Reads a file or a directory. From a directory, HAProxy loads the non-hidden `.cfg` files in lexical order. */
 async function readPath(path: string, read: ReadFile): Promise<readonly (string | null)[]> {
-  // The engine answers a read of a folder with its first file, so only the listing tells the two apart.
+  // Reading a directory through the engine returns its first file, so only a listing distinguishes the two.
   const listed = path.endsWith('.cfg') ? [] : ((await read.list?.(path)) ?? []);
   const names = listed.filter((name) => /^[^.].*\.cfg$/.test(name)).toSorted();
   return Promise.all(names.length === 0 ? [read(path)] : names.map((name) => read(posix.join(path, name))));

@@ -13,7 +13,7 @@ export const haproxyFinding: Finding = {
   port: 8404,
   serverFiles: async ({ file }) => ({ own: (file as HaproxyConfiguration | null)?.stats?.files ?? null }),
   door({ file }) {
-    // What `file` above has made, or nothing.
+    // `file` is the result of the method above, or null.
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
     if (stats === null) return null;
     const { port, tls, uri, username, password } = stats;

@@ -4,8 +4,9 @@ import { argumentsOf, type Line, type Section } from './sections.ts';
 export type Listener = { readonly port: number; readonly options: Line; readonly isLoopback: boolean };
 
 /**
- * Where clients reach a proxy: its own `bind`s, and those of the frontends that choose it. Certain ones come first, then those
- * behind a condition that depends on more than the port (configuration manual, "use_backend" and "default_backend").
+ * Lists the ports on which clients reach a proxy: its own `bind`s and those of frontends that route to it. Definite
+ * ones come first, then those whose condition depends on more than the port (manual, "use_backend" and
+ * "default_backend").
  */
 export function listenersOf(target: Section, all: readonly Section[]): readonly Listener[] {
   const certain: Listener[] = [];
@@ -27,14 +28,14 @@ export function listenersOf(target: Section, all: readonly Section[]): readonly 
       }
     }
   }
-  // The loopback of a container is not reachable from outside it.
+  // Sort loopback addresses last, because they are not reachable from outside the container.
   return [certain, possible].flatMap((some) => some.toSorted((a, b) => Number(a.isLoopback) - Number(b.isLoopback)));
 }
 
 const isBackend = ({ kind, name }: Section, chosen: string | null | undefined): boolean =>
   kind !== 'frontend' && name === chosen;
 
-/** `bind :80,10.0.0.1:8000-8010 ssl`. Of a range, the first port; sockets in the file system have none. */
+/** Parses `bind :80,10.0.0.1:8000-8010 ssl`. A range yields its first port; Unix sockets are skipped. */
 const bindsOf = ({ ownLines }: Section): readonly Listener[] =>
   argumentsOf(ownLines, 'bind').flatMap(([addresses = '', ...options]) =>
     addresses.split(',').flatMap((address) => {

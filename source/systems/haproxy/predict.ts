@@ -1,7 +1,7 @@
 import { predictionOf, type Question, seconds, step } from '../kit/drills/prediction-steps.ts';
 import type { Prediction } from '../kit/drills/types.ts';
 
-/** Once another takes writes it has to pass its checks before anything is sent there. */
+/** Adds the time that a new primary needs to pass HAProxy's health checks before it gets traffic. */
 export function predictHaproxy({ seen }: Question, behind: Prediction): Prediction {
   const routes = (seen.snapshot.haproxy ?? []).flatMap(({ reading }) => reading.value?.routes ?? []);
   const waits = routes.flatMap(({ wants, inAfterMs }) => (wants === 'writes' && inAfterMs !== null ? [inAfterMs] : []));

@@ -15,7 +15,7 @@ export type HaproxyRow = RowReading & {
   readonly routes: readonly {
     readonly name: string;
     readonly wants: Wants;
-    /** Who gets what comes now. */
+    /** The members that currently get new sessions. */
     readonly to: readonly string[];
     readonly sessions: number;
     readonly queued: number;
@@ -29,14 +29,14 @@ export type HaproxyRow = RowReading & {
 
 export type HaproxyReport = { readonly verdict: Level; readonly members: readonly HaproxyRow[] };
 
-/** Who gets the writes that come now; null: none of its backends is for writes. */
+/** Describes which members currently get writes; null if no backend is for writes. */
 export function writesTo(members: readonly HaproxyRow[]): string | null {
   const routes = members.flatMap((row) => row.routes.filter(({ wants }) => wants === 'writes'));
   const to = [...new Set(routes.flatMap((route) => route.to))];
   return routes.length === 0 ? null : `writes to ${to.join(' ') || 'nobody'}`;
 }
 
-/** `primary → patroni2 · replicas → patroni1 patroni3`. */
+/** Formats the backends as `primary → patroni2 · replicas → patroni1 patroni3`. */
 export const sends = ({ routes }: HaproxyRow): string =>
   routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'nobody'}`).join(' · ');
 
@@ -53,10 +53,10 @@ const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
   });
 
 type Node = Present<Probed<HaproxyClaim>> & { readonly routes: readonly Joined[] };
-/** A route, the databases behind it, and who of them gets what comes now. */
+/** A backend with its databases and the members that currently get new sessions. */
 type Joined = HaproxyRoute & Behind & { readonly to: readonly string[] };
 
-/** null: the stack has none. */
+/** Returns HAProxy's report and the reasons for its verdict; null if the stack has no HAProxy. */
 export function assessHaproxy(
   snapshot: Snapshot,
   below: Below,
@@ -81,7 +81,7 @@ export function assessHaproxy(
 const isAllWithheld = ({ servers }: HaproxyRoute): boolean =>
   servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status));
 
-/** A database that is withheld gets no sessions even after a failover to it. */
+/** A database that is drained or in maintenance gets no sessions, even after a failover to it. */
 function withheldReasons(name: string, route: HaproxyRoute): readonly Reason[] {
   if (route.wants === null || isAllWithheld(route)) return [];
   return withheldIn(route).map((one) =>
@@ -113,7 +113,7 @@ function routeReasons(name: string, route: Joined): readonly Reason[] {
     const who = route.nameOf(server);
     const still = server.sessions === 1 ? 'is' : 'are';
     const text = `${plural(server.sessions, 'session')} of ${backend} ${still} still open at ${who}`;
-    // A leader that is drained lets its sessions end by themselves.
+    // Sessions that remain on a drained leader are expected; they end by themselves.
     return who === leader ? [] : [because('haproxy', 'degraded', name, `${text}, but ${leader} leads`)];
   });
 }

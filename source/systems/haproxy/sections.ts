@@ -1,11 +1,11 @@
-/** The syntax of haproxy.cfg (configuration manual, chapter 2 and the introduction of chapter 4). */
+/** One tokenised line of haproxy.cfg (configuration manual, chapter 2 and the introduction of chapter 4). */
 export type Line = readonly string[];
 export type Env = Readonly<Record<string, string>>;
 
 export type Section = {
   readonly kind: string;
   readonly name: string;
-  /** The lines of its `defaults`, then its own. */
+  /** The lines inherited from `defaults`, followed by the section's own lines. */
   readonly lines: readonly Line[];
   readonly ownLines: readonly Line[];
 };
@@ -14,7 +14,7 @@ const proxyKinds = /^(frontend|backend|listen)$/;
 const otherKinds =
   /^(global|defaults|userlist|resolvers|peers|program|cache|ring|mailers|http-errors|log-forward|log-profile|fcgi-app|crt-store|traces|acme)$/;
 
-/** The proxies of a configuration. A section inherits the `defaults` that it names with `from`; a proxy otherwise the last one. */
+/** Parses the proxy sections. A section inherits the `defaults` named by `from`; otherwise a proxy inherits the last one. */
 export function sectionsOf(text: string, environment: Env): readonly Section[] {
   const env = { ...environment };
   const found: { kind: string; name: string; lines: Line[]; ownLines: Line[] }[] = [];
@@ -44,11 +44,11 @@ export const argumentsOf = (lines: readonly Line[], ...keywords: readonly string
     .filter((line) => keywords.every((keyword, at) => line[at] === keyword))
     .map((line) => line.slice(keywords.length));
 
-/** The word after the last occurrence of an option. */
+/** Returns the token after the last occurrence of an option. */
 export const optionOf = (words: Line, option: string): string | undefined =>
   words.includes(option) ? words[words.lastIndexOf(option) + 1] : undefined;
 
-/** Spaces part words unless quoted or escaped; `#` begins a comment; variables stand in double quotes only. */
+/** Splits at whitespace that is not quoted or escaped. `#` starts a comment; variables expand only in double quotes. */
 function wordsOf(line: string, env: Env): Line {
   const words: string[] = [];
   let word: string | null = null;

@@ -9,7 +9,7 @@ import { openDrains } from './drains.ts';
 
 export type Statistics = Connection & {
   read(): Promise<HaproxyClaim>;
-  /** A line of its form, as a browser sends it. @throws StackError where it is not done */
+  /** Submits the page's admin form, as a browser would. @throws StackError if the change is not applied */
   order(form: string): Promise<void>;
   readonly drains: Pick<ReturnType<typeof openDrains>, 'add' | 'delete'>;
 };
@@ -19,7 +19,7 @@ const denial = 'its statistics page accepts no changes: add "stats admin" to its
 
 export const isDenied = (error: unknown): boolean => error instanceof StackError && error.message.includes(denial);
 
-/** The statistics page of one HAProxy, by which it is also operated (management guide, "stats admin"). */
+/** Opens one HAProxy's stats page, which is also used to change server states (management guide, "stats admin"). */
 export function openStatistics(access: Access): Statistics {
   const { member, endpoint, tls, credentials, path = '/', told } = access;
   const subject = subjectOf(member.name, endpoint);
@@ -49,7 +49,7 @@ export function openStatistics(access: Access): Statistics {
         if (error instanceof StackError) throw error;
         throw signal.aborted ? failure('timeout', subject, error) : socketFailure(subject, error);
       });
-      // It answers by sending the browser on, to a page that says what came of it.
+      // HAProxy responds with a redirect whose URL contains the result.
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
       if (result === 'DONE') return;
       if (result === 'DENY') throw failure('rejected', subject, undefined, denial);

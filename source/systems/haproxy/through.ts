@@ -4,14 +4,14 @@ import { throughProxy } from '../find/ssl-policy.ts';
 import type { Asked } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
-/** Its port for writes, as a client uses it. */
+/** Returns PostgreSQL connections through each proxy's write port, as an application would use it. */
 export async function waysThrough(proxies: readonly Asked[], direct: readonly Access[]): Promise<readonly Access[]> {
   const postgres = direct.find((way) => way.postgres !== null)?.postgres ?? null;
   const names = new Set(direct.flatMap(({ member }) => [member.name, ...member.aliases]));
   const ways = await Promise.all(
     proxies.map(async ({ engine, access, details }) => {
       const routes = Object.values((access.told ?? {}) as HaproxyConfiguration['routes']);
-      // It may stand before Redis, too.
+      // The same proxy may also have backends for Redis.
       const route = routes.find(
         ({ wants, port, servers }) =>
           wants === 'writes' &&

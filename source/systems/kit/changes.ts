@@ -12,13 +12,13 @@ export const tell = (source: System, level: Mood, text: string, subject: string 
   text,
 });
 
-/** The same, as an answer to a question that others may give too; `implies`: further answers that it gives by the way. */
+/** Builds the fact of a difference, by which other sources' reports of it are matched. `implies` lists derived facts. */
 export const fact = (topic: string, value: string | null, ...implies: readonly Fact[]) => ({
   fact: { topic, value },
   ...(implies.length === 0 ? {} : { implies }),
 });
 
-/** Rows that are in both, with what they were. */
+/** Pairs the old and new version of each row that appears in both lists. */
 export function pairs<R extends RowReading>(old: readonly R[], now: readonly R[]): { was: R; is: R }[] {
   const before = new Map(old.map((row) => [row.name, row]));
   return now.flatMap((is) => {

@@ -3,34 +3,34 @@ import type { DoctorFacts } from '../../doctor/facts-types.ts';
 
 export type Area = 'machine' | 'containers' | System;
 
-/** One thing that can be wrong, as data. */
+/** The definition of one doctor check. */
 export type Check = {
   /** Dotted and unique: `sentinel.host-names`. */
   readonly id: string;
   readonly area: Area;
-  /** What is looked for, a few words: `Sentinels monitor by address`. */
+  /** A short statement of the expected condition: `Sentinels monitor by address`. */
   readonly what: string;
   /** Why it matters, one sentence. */
   readonly why: string;
-  /** How to mend it, one sentence or a command on its own line. */
+  /** How to fix the problem: one sentence, or a command on its own line. */
   readonly mend: string;
-  /** The same on a stack that is not the shipped one, where that has other files and commands. */
+  /** The fix for stacks other than the shipped one, if their files and commands differ. */
   readonly elsewhere?: string;
-  /** Where that is known from: documentation page, source file, issue, or "tried". */
+  /** The reference for this check: a documentation page, source file or issue, or "tried". */
   readonly source: string;
-  /** What is wrong; empty: nothing. Pure. What could not be read is no finding. */
+  /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
   find(facts: DoctorFacts): readonly Ailment[];
 };
 
 export type Ailment = {
   readonly level: 'warning' | 'bad';
-  /** Member, container or setting; null: the machine or a whole cluster. */
+  /** The member, container or setting; null for the machine or a whole cluster. */
   readonly subject: string | null;
-  /** What is wrong with it, a sentence with its figures. */
+  /** A sentence that describes the problem, with the measured values. */
   readonly text: string;
-  /** How it was found: `SENTINEL MASTER paws at sentinel1 says ip redis1`. */
+  /** How the problem was detected: `SENTINEL MASTER paws at sentinel1 says ip redis1`. */
   readonly how: string;
-  /** Where the check's own way to mend it does not fit. */
+  /** Overrides the check's fix when that does not apply. */
   readonly mend?: string;
 };
 
@@ -43,27 +43,27 @@ export type Finding = Omit<Ailment, 'mend'> & {
   readonly source: string;
 };
 
-/** The contract of `doctor --json`. */
+/** The output format of `doctor --json`. */
 export type Diagnosis = {
   readonly schema: 1;
-  /** ISO. */
+  /** An ISO 8601 timestamp. */
   readonly at: string;
   readonly stack: string | null;
   readonly tookMs: number;
-  /** How many checks were made. */
+  /** The number of checks that ran. */
   readonly checks: number;
   /** Worst first. */
   readonly findings: readonly Finding[];
-  /** Sentences: what could not be looked at, and so was not judged. */
+  /** Messages about data that could not be read and was therefore not checked. */
   readonly unread: readonly string[];
 };
 
-/** What the screen drives. */
+/** The doctor interface that the UI uses. */
 export type Doctor = {
-  /** Looks at everything; one examination at a time. @throws StackError */
+  /** Runs all checks. Only one examination runs at a time. @throws StackError */
   examine(): Promise<Diagnosis>;
-  /** Listeners are told when an examination begins, too. */
+  /** Listeners are also notified when an examination begins. */
   readonly latest: { get(): Diagnosis | null; subscribe(listener: () => void): () => void };
-  /** An examination that is under way, or why the last one came to nothing. */
+  /** Whether an examination is running (`looking`), and the error if the last one failed (`trouble`). */
   readonly doing: () => { readonly looking: boolean; readonly trouble: string | null };
 };

@@ -1,12 +1,12 @@
 import type { System } from '../../base/topology.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
-/** One of a system's clusters: the snapshot without the others, and with those alone that it stands on. */
+/** One cluster of a system. Its snapshot contains only this cluster and the clusters that it depends on. */
 export type Cluster = { readonly name: string; readonly snapshot: Snapshot };
 
 /**
- * Joins what has something in common, however many links are between them. In the order of their first names, so that the first
- * stays the first whoever leads, answers, comes or goes.
+ * Merges groups that share a name, transitively. The result is sorted by each group's first name, so that the order
+ * does not depend on which member leads, responds, joins or leaves.
  */
 export const joined = (groups: readonly (readonly string[])[]): readonly (readonly string[])[] =>
   groups
@@ -20,7 +20,7 @@ export const joined = (groups: readonly (readonly string[])[]): readonly (readon
 
 export const firstOf = (names: readonly string[]): string => names.toSorted()[0] ?? '';
 
-/** What became of our own writes to a system, where they go to one of these: of several clusters that says nothing of the others. */
+/** Drops the system's heartbeat unless it writes to one of these members, since it is no evidence for other clusters. */
 export function beatsAmong(
   { heartbeat }: Snapshot,
   system: System,

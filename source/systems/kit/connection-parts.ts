@@ -7,45 +7,42 @@ import type { ClientName, Connection } from './console-types.ts';
 
 export type Ways = {
   readonly access: readonly Access[];
-  /** All containers; those of our own stack tell of the application's user. */
+  /** All containers. Those of the shipped stack provide the application's database user. */
   readonly containers: readonly ContainerDetails[];
 };
 
-/** What applications connect with so that they follow a leader which moves. Pure. */
+/** Builds connection strings with which applications follow the leader after a failover. Pure. */
 export type Strings = (
   ways: Ways,
   report: Report | null,
 ) => {
-  /** From this machine. */
+  /** For clients on this machine. */
   readonly here: readonly Connection[];
-  /** From containers on the stack's network, by service names. */
+  /** For containers on the stack's network, using service names. */
   readonly inside: readonly Connection[];
 };
 
-/** A member as a client reaches it. */
+/** The address at which a client reaches a member. */
 export type Place = { readonly name: string; readonly host: string; readonly port: number };
 
 export const hostPort = ({ host, port }: Pick<Place, 'host' | 'port'>): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
-/** What stands for a password that is not shown. */
+/** The placeholder for a redacted password. */
 const hidden = '…';
 
-/** Writes a password, or the placeholder for it; '' where there is none. */
+/** Formats a password or its placeholder; '' if there is no password. */
 export type Password = (value: string | null, encode?: (text: string) => string) => string;
 
-/** For a part of a URL. Also encodes what `encodeURIComponent` leaves, so that the URL can be pasted between single quotes. */
+/** Encodes a URL component, including the characters `encodeURIComponent` skips, so it is safe in single quotes. */
 export const percentEncoded = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 
-/** A password as a string literal of JavaScript or Python; '' where there is none. */
+/** Formats a password as a JavaScript or Python string literal; '' if there is no password. */
 export const passwordLiteral = (password: Password, value: string | null): string =>
   password(value, quoted).replace(/^…$/, '"…"');
 
-/**
- * A string in both its forms, made by one function of what stands in for each password. `encode`: as the string's own
- * syntax has it.
- */
+/** Builds a connection string in redacted and full form. `make` is given a formatter to apply to each password. */
 export function connection(
   title: string,
   clients: readonly ClientName[],
@@ -61,10 +58,10 @@ export function connection(
   };
 }
 
-/** JSON's strings are those of JavaScript and, for what passwords are made of, of Python. */
+/** A JSON string is a valid JavaScript literal and, for the characters used in passwords, a valid Python literal. */
 export const quoted = (text: string): string => JSON.stringify(text);
 
-/** The port inside the container of what is reached by an endpoint: of a tunnel it is not known, and the usual one is taken. */
+/** Returns the container port behind an endpoint. For a tunnel it is unknown, so the default port is used. */
 export function portInside(way: Endpoint | null, { ports }: ContainerDetails, usual: number): number {
   const endpoint = way?.there ?? way;
   if (endpoint === null || endpoint.via === 'exec') return usual;
@@ -83,14 +80,14 @@ const endpointOf = ({ endpoint }: Access): Endpoint | null => endpoint;
 export const credentialsOf = (members: readonly Access[]): Credentials =>
   members.find(({ credentials }) => credentials.password !== null)?.credentials ?? nobody;
 
-/** Those that a client on this machine reaches by itself; a tunnel lasts only as long as this program. */
+/** Lists the addresses that a local client can reach directly. Tunnels are excluded because they end with this process. */
 export const reachable = (members: readonly Access[], endpoint = endpointOf): readonly Place[] =>
   members.flatMap((member) => {
     const way = endpoint(member);
     return way === null || isTunnel(way.via) ? [] : [{ name: member.member.name, host: way.host, port: way.port }];
   });
 
-/** Those that have a service's name in their network, and the port there. */
+/** Lists the addresses on the stack's own network, for the members that have a service name. */
 export const insideOf = (
   members: readonly Access[],
   ways: Ways,

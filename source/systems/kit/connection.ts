@@ -5,24 +5,24 @@ import { failure, socketFailure, withoutTlsFailure } from './failures.ts';
 import type { Probe } from './probe.ts';
 
 /**
- * Something kept between two asks. `close` destroys its sockets at once: a hung peer would never answer a goodbye.
- * `isDead`: the peer has ended it meanwhile, or it is spent, so the next ask opens another.
+ * A connection that is reused between probes. `close` destroys its sockets at once, because a hung peer would block a
+ * graceful close. `isDead` is true if the peer closed it or it is unusable, so that the next probe opens a new one.
  */
 export type Connection = { close(): void; isDead?(): boolean };
 
 type Kept<C extends Connection, T> = {
-  /** The member in messages, `etcd1 (127.0.0.1:2379)`. */
+  /** The member's label in messages, such as `etcd1 (127.0.0.1:2379)`. */
   readonly subject: string;
   readonly endpoint: Endpoint | null;
   readonly deadlineMs: number;
-  /** Prepares a connection; connecting itself belongs to `ask`, so that the deadline covers it. */
+  /** Prepares a connection without connecting. `ask` connects, so that the timeout covers it. */
   readonly open: (endpoint: Endpoint) => C;
   readonly ask: (connection: C) => Promise<T>;
-  /** What the client library threw, as a StackError; null leaves it to the socket's code. */
+  /** Converts a client library error to a StackError. Null falls back to the socket's error code. */
   readonly explain?: (error: unknown) => StackError | null;
 };
 
-/** A probe over one kept connection that is dropped after any failure, so that the next ask starts clean. */
+/** Creates a probe over one persistent connection, which is dropped after any failure so that the next call reconnects. */
 export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe<T> {
   const { subject, endpoint, deadlineMs } = kept;
   const closing = new AbortController();
@@ -64,7 +64,7 @@ export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe
   };
 }
 
-/** How messages call a member: by its name, and where it was asked. */
+/** Formats a member's label for messages: its name and the address that was queried. */
 export function subjectOf(name: string, endpoint: Endpoint | null): string {
   if (endpoint?.there !== undefined) return `${name} (port ${endpoint.there.port}, over ssh)`;
   return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;

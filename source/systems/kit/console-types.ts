@@ -1,33 +1,30 @@
 import type { Target } from './types.ts';
 
 /**
- * shell: whatever shell the container has. client: the one of the member's system (psql, redis-cli, etcdctl). cluster: what
- * its cluster is led by, patronictl; the client where the system has none of its own.
+ * `shell`: the container's shell. `client`: the client of the member's system (psql, redis-cli, etcdctl). `cluster`:
+ * the cluster management tool (patronictl), or the client if the system has no such tool.
  */
 export type ConsoleKind = 'shell' | 'client' | 'cluster';
 
-/** Shells and database consoles that take the terminal. */
+/** Shells and database consoles that take over the terminal. */
 export type Consoles = {
-  /**
-   * Looks at what there is to open. Changes nothing, and leaves the terminal alone. @throws StackError: why there is none, in
-   * a sentence
-   */
+  /** Finds the console to open, without changing anything or using the terminal. @throws StackError if there is none */
   find(kind: ConsoleKind, subject: Target): Promise<FoundConsole>;
 };
 
 export type FoundConsole = {
   /** `psql on patroni2`. */
   readonly title: string;
-  /** How it is left, as in `exit with \q or Ctrl+D`. */
+  /** A hint on how to exit, such as `exit with \q or Ctrl+D`. */
   readonly leave: string;
-  /** Runs it in the terminal, which must have been given away. Aborted, it is ended. Never throws. */
+  /** Runs the console in the terminal, which the UI must have released. Aborting ends the console. Never throws. */
   run(signal: AbortSignal): Promise<ConsoleEnd>;
 };
 
 export type ConsoleEnd = {
-  /** A sentence of how it ended; null: as it should. */
+  /** A message about an abnormal exit; null if it exited normally. */
   readonly said: string | null;
-  /** What it wrote last would be gone before anybody has read it. */
+  /** True if the last output would disappear before the user could read it. */
   readonly unread: boolean;
 };
 
@@ -45,22 +42,21 @@ export type ClientName =
   | 'Spring Boot 3'
   | 'etcdctl';
 
-/** One connection string. */
 export type Connection = {
   /** `psql, writes`, `JDBC`, `Redis by Sentinel`. */
   readonly title: string;
-  /** The clients that it works with; test/advice/clients.long.ts runs it with each. */
+  /** The clients that the string works with; test/advice/clients.long.ts tests it with each. */
   readonly clients: readonly ClientName[];
-  /** With `…` for the password. */
+  /** The string with the password redacted as `…`. */
   readonly shown: string;
-  /** With the password. Never drawn. */
+  /** The string with the real password. Never displayed. */
   readonly secret: string;
-  /** What one should know who uses it, a sentence; null: nothing. */
+  /** A usage note; null if there is none. */
   readonly note: string | null;
 };
 
 export type Connections = {
-  /** What is known now; `refresh` surveys the ways anew. */
+  /** Returns the cached connection strings; `refresh` rediscovers the members. */
   list(): readonly Connection[];
   refresh(): Promise<void>;
 };

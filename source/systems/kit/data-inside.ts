@@ -3,9 +3,8 @@ import type { ContainerDetails } from '../../engine/types.ts';
 type Mount = NonNullable<ContainerDetails['mounts']>[number];
 
 /**
- * Whether a member has its data in the container itself, so that it goes with it; not where the engine does not tell what is
- * mounted. `inherits`: Compose makes the next container, which gets the volumes that nobody named too; any other would get
- * new ones.
+ * Whether a member's data is in the container itself and would be lost with it; false if the mounts are unknown. Set
+ * `inherits` if Compose recreates the container, since Compose also reattaches anonymous volumes, unlike other tools.
  */
 export function isDataInside({ mounts }: ContainerDetails, inherits = false): boolean {
   const keeps = ({ type, name, destination }: Mount): boolean =>
@@ -14,6 +13,6 @@ export function isDataInside({ mounts }: ContainerDetails, inherits = false): bo
   return mounts !== undefined && !mounts.some(keeps);
 }
 
-/** Where configuration, certificates and scripts are mounted, which hold no data. */
+/** Mount paths of configuration, certificates and scripts, which hold no data. */
 const settings =
   /^\/(etc|usr|run|var\/run|tmp|docker-entrypoint[^/]*)(\/|$)|\/(certs?|tls|ssl|secrets|conf(ig)?)(\/|$)|\.(conf|ya?ml|json|sh|sql|pem|crt|key|acl)$/;

@@ -3,8 +3,8 @@ import { StackError } from '../../base/errors.ts';
 import { patience } from '../../base/patience.ts';
 
 /**
- * Settles with the promise, or rejects with `timeout` once `deadlineMs` is over, on a crowded machine later, or with `closed` when the signal fires.
- * The work itself goes on: who calls this drops the connection it runs on. `subject` names the member in the message.
+ * Settles with `work`, or rejects with `timeout` after `deadlineMs` (longer on an overloaded machine) or with `closed`
+ * on abort. The work is not cancelled; the caller must drop its connection. `subject` names the member in the message.
  */
 export function withinDeadline<T>(
   work: Promise<T>,
@@ -32,7 +32,7 @@ export function withinDeadline<T>(
   });
 }
 
-/** For what is nice to have beside the main answer: null when it fails or comes later than `deadlineMs`. */
+/** For optional data: returns null if the work fails or takes longer than `deadlineMs`. */
 export function orNull<T>(work: Promise<T>, deadlineMs: number): Promise<T | null> {
   return withinDeadline(work, deadlineMs, '').catch(() => null);
 }

@@ -8,17 +8,17 @@ import type { PatroniRow, RedisRow } from '../../stack/report.ts';
 import type { Unread } from './facts-unread.ts';
 import type { MemberLog } from './sessions.ts';
 
-/** Of a Redis replica that copies its master again and again each time takes some thirty. */
+/** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
 const linesEach = 120;
-/** Asked only of those who ail, and then all depends on it: the engine may take its time beside one that starts again and again. */
+/** Generous, because only failing containers' logs are read, they are essential, and a crash loop slows the engine. */
 const linesDeadlineMs = 6_000;
 const mostBytes = 256 * 1024;
-/** A container in a loop runs between two ends; the pause between them grows to a minute (moby restartmanager). */
+/** A container in a crash loop runs between exits, and the restart delay grows to one minute (moby restartmanager). */
 const loopsWithinMs = 120_000;
-/** Whoever has run for longer has started well, to the engine too: it begins again with the shortest pause (same file). */
+/** After this uptime the engine considers a start successful and resets the restart delay (moby restartmanager). */
 const startedWellMs = 10_000;
 
-/** Whether it starts again and again: between two starts now, or started anew a moment ago, and not for the first time. */
+/** Whether a container is in a crash loop: it is restarting now, or has just been restarted and not for the first time. */
 export function isLooping(
   { state, restarts, startedAt }: Pick<ContainerDetails['container'], 'state' | 'restarts' | 'startedAt'>,
   now: number,
@@ -28,11 +28,11 @@ export function isLooping(
   return now - startedAt < (restarts >= 3 ? loopsWithinMs : restarts === 2 ? startedWellMs : 0);
 }
 
-/** Whether it ended by itself with an error; 137 and 143 are how it ends when somebody ends it. */
+/** Whether a container exited with an error by itself. Codes 137 and 143 mean that it was killed or stopped. */
 const hasDied = ({ state, exitCode }: Pick<ContainerDetails['container'], 'state' | 'exitCode'>): boolean =>
   state === 'dead' || (state === 'exited' && ![0, 137, 143, null].includes(exitCode));
 
-/** What those containers said last that restart in a loop, or died; without the secrets they are given. */
+/** Reads the last log lines of containers that crashed or are in a crash loop, with their secrets redacted. */
 export async function readLastLines(
   engine: Engine,
   details: readonly ContainerDetails[],
@@ -46,7 +46,7 @@ export async function readLastLines(
   );
 }
 
-/** A replica that runs and does not stream says why, each time that it tries. */
+/** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
 export function readUnstreamed(
   engine: Engine,
   { seen, containers }: Pick<DoctorFacts, 'seen' | 'containers'>,
@@ -60,14 +60,14 @@ export function readUnstreamed(
   );
 }
 
-/** Patroni's replicas that answer and have no stream from their leader. */
+/** Returns the Patroni replicas that respond but are not streaming from their leader. */
 export const unstreamed = (seen: DoctorFacts['seen']): readonly PatroniRow[] =>
   (seen?.report.patroni?.members ?? []).filter(
     ({ name, role, state, reading }) =>
       reading === 'ok' && name !== seen?.report.patroni?.leader && role !== null && state !== 'streaming',
   );
 
-/** Redis replicas without a link to their master, and nodes that are silent: one that cannot copy answers nobody. */
+/** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
 export const unlinked = (seen: DoctorFacts['seen']): readonly RedisRow[] =>
   (seen?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
     reading === 'ok'
@@ -90,7 +90,7 @@ async function linesOf(
   return Object.fromEntries(read);
 }
 
-/** A part of a container's log, or the beginning of that. @throws StackError */
+/** Reads a range of a container's log, truncated to the size limit. @throws StackError */
 export async function logText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
   const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(linesDeadlineMs));
   return (framed ? outputOf(stream, mostBytes) : textOf(stream)).catch((cause: unknown) => {

@@ -6,7 +6,7 @@ import { redisSets } from '../redis/sets.ts';
 import type { Claims } from '../systems.ts';
 import type { Ailment } from './check.ts';
 
-/** What members of a system said lately, each with its name; those who are silent or not there say nothing. */
+/** Returns the latest probe results of a system's members, by name. Unresponsive and absent members are skipped. */
 export function claimsOf<S extends System>(
   { seen }: Pick<DoctorFacts, 'seen'>,
   system: S,
@@ -17,12 +17,12 @@ export function claimsOf<S extends System>(
   );
 }
 
-/** How many members a system has, as far as anything tells, also those who are silent. */
+/** Returns the number of a system's members according to any source, including unresponsive ones. */
 export function sizeOf({ seen, ...facts }: Pick<DoctorFacts, 'seen' | System>, system: System): number {
   return Math.max(facts[system].length, seen?.snapshot[system]?.length ?? 0);
 }
 
-/** Redis nodes that hold the same data, so that one may take over from another, set by set. */
+/** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
 export function replicatedRedis({
   seen,
   redis,
@@ -31,7 +31,7 @@ export function replicatedRedis({
   return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
 
-/** What holds its clients up now, as the verdict has it, with what helps. */
+/** Returns the verdict's reasons that currently block a system's clients, with their suggested fixes. */
 export const heldUp = ({ seen }: DoctorFacts, system: System): readonly Ailment[] =>
   (seen?.report.verdict.reasons ?? []).flatMap(({ system: of, member = null, level, text, mend }) =>
     of !== system || mend === undefined

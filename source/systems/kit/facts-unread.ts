@@ -1,18 +1,18 @@
 import { toProblem } from '../../base/errors.ts';
 import { withinDeadline } from './deadline.ts';
 
-/** How long one member may take to answer one question, ms: the doctor as a whole has three seconds. */
+/** Timeout in ms for one query to one member. The whole doctor run has three seconds. */
 export const askDeadlineMs = 1_500;
 
 export type Unread = {
-  /** What the work gives; null when it fails or takes too long, which is then said: `what: why not`. */
+  /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */
   attempt<T>(what: string, work: () => Promise<T>, deadlineMs?: number): Promise<T | null>;
   say(sentence: string): void;
-  /** Sentences, in the order of their words. */
+  /** Returns the recorded messages in alphabetical order. */
   said(): readonly string[];
 };
 
-/** Collects what could not be read, so that nothing is judged by guessing. */
+/** Collects read failures, so that the doctor reports missing data instead of guessing. */
 export function createUnread(usualMs = askDeadlineMs): Unread {
   const sentences = new Set<string>();
   return {

@@ -1,7 +1,7 @@
 import { type ProblemKind, StackError } from '../../base/errors.ts';
 import { noneFound } from '../../base/presence.ts';
 
-/** What Node says of a socket, by its error code. */
+/** Maps Node's socket error codes to problem kinds. */
 const kindOfCode: Readonly<Record<string, ProblemKind>> = {
   ECONNREFUSED: 'refused',
   ECONNRESET: 'closed',
@@ -35,17 +35,17 @@ const sentences: Readonly<Record<ProblemKind, string>> = {
   internal: 'could not be asked',
 };
 
-/** A failed probe as a StackError of this kind; `detail` is what the member said, in its own words. */
+/** Creates the StackError for a failed probe. `detail` is the member's own error message. */
 export function failure(kind: ProblemKind, subject: string, cause?: unknown, detail?: string): StackError {
   const message = `${subject} ${sentences[kind]}${detail === undefined || detail === '' ? '' : `: ${oneLine(detail)}`}`;
   return new StackError(kind, message, cause === undefined ? {} : { cause });
 }
 
-/** It wants a password, and we have none. */
+/** The error for a member that requires a password when we have none. */
 export const withoutPassword = (subject: string, cause?: unknown): StackError =>
   new StackError('unauthorized', `${subject} ${noneFound}`, { cause });
 
-/** Socket errors to their kind by code; what is already a StackError passes; the rest is `internal`. */
+/** Converts a socket error to a StackError by its code. A StackError passes through; unknown errors become `internal`. */
 export function socketFailure(subject: string, error: unknown): StackError {
   if (error instanceof StackError) return error;
   const rejected = tlsFailure(subject, error);
@@ -56,8 +56,8 @@ export function socketFailure(subject: string, error: unknown): StackError {
 }
 
 /**
- * A failure at a port where TLS is only assumed. A plaintext server answers a handshake with garbage or hangs up, which does
- * not mean that it is down; Redis stays silent.
+ * Adds a hint to a failure on a port where TLS was only assumed. A plaintext server responds to a handshake with
+ * garbage or closes the connection, and Redis does not respond at all; none of this means that the server is down.
  */
 export function withoutTlsFailure(subject: string, error: StackError): StackError {
   const hint = 'if it has no TLS, turn that on, or set "tls: false" for it and leave out --sslmode';
@@ -66,10 +66,10 @@ export function withoutTlsFailure(subject: string, error: StackError): StackErro
   return new StackError('precondition', `the TLS handshake with ${subject} failed; ${hint}`);
 }
 
-/** The code of the error that a PostgreSQL server without TLS causes where sslmode requires it. */
+/** The error code used when sslmode requires TLS but the PostgreSQL server does not offer it. */
 export const tlsNotOffered = 'TLS_NOT_OFFERED';
 
-/** By Node's code (its manual, "X509 certificate error codes"); the first match counts. */
+/** Hints by Node's error code (Node manual, "X509 certificate error codes"); the first match wins. */
 const tlsHints: readonly (readonly [RegExp, string])[] = [
   [/^TLS_NOT_OFFERED$/, 'turn on TLS at the server, or set sslmode to prefer for it'],
   [/^ERR_TLS_CERT_ALTNAME/, 'use a name that the certificate has, or set sslmode to verify-ca'],
@@ -80,7 +80,7 @@ const tlsHints: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** A server that did not pass the checks that sslmode asks for; null: another error. */
+/** Returns the error for a server that failed the checks that sslmode requires; null for any other error. */
 export function tlsFailure(subject: string, error: unknown): StackError | null {
   const hint = tlsHints.find(([codes]) => codes.test(codeOf(error)))?.[1];
   if (hint === undefined) return null;
@@ -89,7 +89,7 @@ export function tlsFailure(subject: string, error: unknown): StackError | null {
   return new StackError('precondition', `TLS verification of ${subject} failed: ${reason}; ${hint}`);
 }
 
-/** An error's code, looked up in the first of several attempts (`AggregateError` of a name with two addresses) too. */
+/** Returns an error's code. For an `AggregateError` (a host name with several addresses), uses the first error. */
 export function codeOf(error: unknown): string {
   if (error instanceof AggregateError) return codeOf(error.errors[0]);
   return typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';

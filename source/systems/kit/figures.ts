@@ -1,17 +1,17 @@
-/** What a figure counts, and so how it is written. Rates are per second, times ms, sizes bytes. */
+/** A metric's unit, which determines its formatting. Rates are per second, times are ms, sizes are bytes. */
 export type Unit = 'percent' | 'bytes' | 'bytes/s' | 'per-second' | 'ms' | 'count';
 
-/** One figure that every row of a kind has. */
+/** A metric that every row of one kind has. */
 export type Figure = {
-  /** What its series is called before the member's name: `cpu:paws-etcd1-1`. Unique. */
+  /** The unique prefix of the series name, which is followed by the member's name: `cpu:paws-etcd1-1`. */
   readonly key: string;
-  /** What a row of a report calls it, and the claim behind it, if it is in there. */
+  /** The field's name in a report row, and in the underlying probe result if that has it. */
   readonly field: string;
   readonly label: string;
   readonly unit: Unit;
-  /** A graph's scale goes at least so far up, so that noise around nothing does not look like a storm. */
+  /** The minimum top of the graph's scale, so that noise near zero does not look like a spike. */
   readonly floor: number;
-  /** Whether its changes matter and not its distance from nothing: its scale need not begin at 0. */
+  /** Changes matter more than the absolute value, so the scale need not start at 0. */
   readonly level?: true;
 };
 
@@ -22,7 +22,7 @@ export const MiB = 2 ** 20;
 export type Has<Field extends string> = { readonly [Name in Field]: number | null };
 export type Current = { readonly reading: string };
 
-/** A figure of an answer that is not current is none. */
+/** Returns a row's value, or null if the row's reading is not current. */
 export const current = <Field extends string>(row: Current & Has<Field>, field: Field): number | null => {
   const values: Has<Field> = row;
   return row.reading === 'ok' ? values[field] : null;

@@ -1,20 +1,22 @@
 import type { Access } from '../../engine/types.ts';
 import type { Answer } from './drills/ledger-store.ts';
 
-/** A write that was acknowledged says what stood in its place before; null: nothing. */
+/** The outcome of a heartbeat write. `before` is the value that it replaced; null if there was none. */
 export type BeatAnswer =
   | { readonly outcome: 'acked'; readonly before: number | null }
-  | (Exclude<Answer, { readonly outcome: 'acked' }> & { /** It has no right to write. */ readonly forbidden?: true });
+  | (Exclude<Answer, { readonly outcome: 'acked' }> & {
+      /** The user lacks write permission. */ readonly forbidden?: true;
+    });
 
-/** One connection to one member. Deadlines are the caller's, who then closes it. */
+/** A connection to one member. The caller enforces timeouts by closing it. */
 export type BeatLine = {
-  /** Connects unless connected, and asks whether the member takes writes. Rejects: no connection. */
+  /** Connects if necessary and returns whether the member accepts writes. Rejects if it cannot connect. */
   check(): Promise<boolean>;
-  /** After `check` only. Never rejects. */
+  /** Call only after `check`. Never rejects. */
   write(value: number): Promise<BeatAnswer>;
-  /** Removes what of others `isLeft` says is left, by their name and the last value. */
+  /** Removes other processes' heartbeats that `isLeft` identifies as abandoned, given their name and last value. */
   sweep(isLeft: (name: string, value: number) => Promise<boolean>): Promise<void>;
-  /** Removes our own, and what it stood in if that is empty. */
+  /** Removes our own heartbeat, and also the structure that held it if that is now empty. */
   remove(): Promise<void>;
   isDead(): boolean;
   /** Called when the peer ends the connection. */
@@ -24,7 +26,7 @@ export type BeatLine = {
 
 export type OpenBeatLine = (way: Access, name: string) => BeatLine;
 
-/** One write that leaves nothing behind, for a single report. */
+/** A single test write that leaves no data behind, for a one-off report. */
 export type Proof = {
   ready(): Promise<true>;
   write(): Promise<Answer>;

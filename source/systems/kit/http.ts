@@ -7,32 +7,32 @@ import { tlsOptions } from './tls.ts';
 export type JsonAnswer = { readonly status: number; readonly body: unknown };
 export type TextAnswer = { readonly status: number; readonly text: string };
 
-/** May take its time: nothing more is read meanwhile. */
+/** May be async; reading pauses until it resolves. */
 type OnLine = (line: unknown) => void | Promise<void>;
 
 export type JsonClient = {
   /**
-   * GETs a JSON document, whatever its status. Rejects with a StackError or the socket's error. When `signal` fires the
-   * socket is destroyed, so that neither side holds on to it.
+   * GETs a JSON document regardless of the HTTP status. Rejects with a StackError or the socket error. Aborting
+   * `signal` destroys the socket, so that neither side keeps it open.
    */
   get(path: string, signal?: AbortSignal): Promise<JsonAnswer>;
-  /** The same, of plain text. */
+  /** Like `get`, for plain text. */
   getText(path: string, signal?: AbortSignal): Promise<TextAnswer>;
-  /** GET's, with a JSON document sent. */
+  /** Like `get`, but POSTs a JSON body. */
   post(path: string, body: unknown, signal?: AbortSignal): Promise<JsonAnswer>;
-  /** The same, for a server that answers in plain words. */
+  /** Like `post`, for a server that responds with plain text. */
   postForText(path: string, body: unknown, signal?: AbortSignal): Promise<TextAnswer>;
-  /** POSTs a form as a browser does; tells where that is sent on to. */
+  /** POSTs a form as a browser does, and returns the redirect location. */
   submit(
     path: string,
     form: string,
     signal?: AbortSignal,
   ): Promise<{ readonly status: number; readonly location: string }>;
-  /** The same by PATCH. */
+  /** Like `postForText`, with PATCH. */
   patchForText(path: string, body: unknown, signal?: AbortSignal): Promise<TextAnswer>;
   /**
-   * POSTs, and hands over each line of the answer, parsed, as it comes, the next when that is done. Resolves when the
-   * server ends it; rejects when the connection dies, or the answer is not a 200.
+   * POSTs and passes each JSON line of the response to `onLine`, one at a time. Resolves when the server ends the
+   * response; rejects if the connection drops or the status is not 200.
    */
   stream(path: string, body: unknown, onLine: OnLine, signal: AbortSignal): Promise<void>;
   /** Destroys every socket, busy ones included. */
@@ -46,9 +46,8 @@ export const basicAuthorization = (username: string, password: string): string =
 const mostBytes = 1024 * 1024;
 
 /**
- * HTTP to one member on kept sockets, as far as the server keeps them (Patroni speaks HTTP/1.0 and ends each).
- * `authorization` is asked for at each request; null
- * sends none.
+ * Opens an HTTP client for one member, with keep-alive where supported (Patroni uses HTTP/1.0 and closes each socket).
+ * `authorization` is called for each request; if it returns null, no header is sent.
  */
 export function openJsonClient(
   endpoint: Endpoint,
@@ -117,7 +116,7 @@ const isParseError = (error: Error): boolean => 'code' in error && String(error.
 
 async function readJson(incoming: IncomingMessage, subject: string): Promise<JsonAnswer> {
   const { status, text } = await readText(incoming, subject);
-  if (status === 404) return { status, body: null }; // whatever page says so
+  if (status === 404) return { status, body: null }; // ignore the body of the error page
   try {
     return { status, body: JSON.parse(text) };
   } catch (error) {
@@ -179,7 +178,7 @@ function parsed(line: string, subject: string): unknown {
 }
 
 function notJson(status: number, text: string, subject: string, error: unknown): Error {
-  // HTTP/1.0 has no length: a connection that dies halfway looks like an answer that is too short.
+  // An HTTP/1.0 response may have no length, so a dropped connection looks like a truncated body.
   if (text === '' || /end of JSON|Unterminated/i.test(messageOf(error))) return failure('closed', subject, error);
   return failure('garbage', subject, error, `HTTP ${status}, not JSON`);
 }

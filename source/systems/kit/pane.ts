@@ -10,57 +10,57 @@ import { type Column, type Section, type Sort, section } from '../../text/table.
 import { clean } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 
-/** The containers, the timeline, or a system by its name in the list. */
+/** Identifies a pane: the containers, the timeline, or a system by its name. */
 export type PaneId = string;
 
-/** What a pane is drawn from, beside the view. */
+/** The inputs for rendering a pane, besides the view. */
 export type PaneOptions = {
   readonly filter: Filter;
   readonly sort: Sort | undefined;
   readonly showStopped: boolean;
-  /** The key of the selected row, which shows whatever becomes of it. */
+  /** The key of the selected row, which stays visible whatever its state. */
   readonly selected: string | undefined;
-  /** Epoch ms; ages are counted up to it. */
+  /** The current time in epoch ms, used to compute ages. */
   readonly now: number;
-  /** Of several clusters the one that is drawn; the view has no other. `above`: keys of the rows of those before it. */
+  /** The cluster to draw, if there are several; the view holds only this one. `above`: row keys of the earlier clusters. */
   readonly cluster?: { readonly system: System; readonly name: string; readonly above: readonly string[] };
 };
 
-/** A pane's content for one view: cheap to make, rows are drawn on demand. */
+/** A pane's content for one view. It is cheap to create, because rows are rendered on demand. */
 export type PaneContent = {
-  /** In place of the pane's own title. */
+  /** Overrides the pane's title. */
   readonly title?: string;
-  /** What the title says, most important first; the last ones are left out where it is narrow. */
+  /** Summary items for the title bar, most important first. The last ones are dropped in a narrow pane. */
   readonly facts: readonly Span[];
   readonly level: Level;
   readonly sections: readonly Section[];
-  /** In place of the sections where not all rows fit. */
+  /** Replaces `sections` when not all rows fit. */
   readonly crowded?: () => readonly Section[];
-  /** What is said when there is no row. */
+  /** The message shown when there are no rows. */
   readonly empty: string;
 };
 
 export type Pane = {
   readonly title: string;
-  /** Lines that its tables take in a usual stack: by them panes are put together. */
+  /** The number of lines that the pane's tables need for a typical stack; used to lay out the panes. */
   readonly usualLines: number;
-  /** How much more width than others it gets where they stand side by side; left out: as much. */
+  /** The pane's relative width when panes are side by side; equal to the others if omitted. */
   readonly weight?: number;
-  /** Whether the stack has such a thing at all. */
+  /** Whether the stack contains anything for this pane to show. */
   present(report: Report): boolean;
   content(view: View, options: PaneOptions): PaneContent;
 };
 
 export type SystemPane = Pane & {
-  /** What the table of keys says of the one that leads to it. */
+  /** The label and help text of the key binding that opens this pane. */
   readonly key: { readonly label: string; readonly help: string };
 };
 
-/** What the other members say of one, each as it says it: disagreement shows. */
+/** Returns what each of the other members reports about one member, so that disagreement is visible. */
 export type Hearsay = (snapshot: Snapshot, self: string) => readonly Says[];
 export type Says = readonly [who: string, what: string];
 
-/** Milliseconds that passed since the view was made; small ones are the time it takes to draw. */
+/** Returns the ms elapsed since the view was created. Short times are only rendering delay and count as 0. */
 export const sinceView = (view: View, now: number): number => {
   const passed = now - view.snapshot.at;
   return passed > 1500 ? passed : 0;
@@ -69,19 +69,19 @@ export const sinceView = (view: View, now: number): number => {
 const levelStyles: Record<Level, Style> = { ok: 'good', degraded: 'warning', down: 'bad', unknown: 'warning' };
 const levelMarks: Record<Level, string> = { ok: '●', degraded: '▲', down: '✖', unknown: '?' };
 
-/** The mark and the word of a level: `● OK`. */
+/** Returns the symbol and name of a level: `● OK`. */
 export const levelSpans = (level: Level): Spans => [
   span(levelMarks[level], levelStyles[level]),
   span(` ${level.toUpperCase()}`, 'strong'),
 ];
 
-/** Mark of a level alone, before a sentence that says the rest. */
+/** Returns only the symbol of a level, for use before a message. */
 export const levelMark = (level: Level): Span => span(levelMarks[level], levelStyles[level]);
 
-/** Without the engine all that shows is greyed, also what members still answer through their published ports. */
+/** While the engine is unreachable, everything is dimmed, even members that still respond on their published ports. */
 const isDim = ({ report }: View): boolean => report.engine.state === 'reconnecting';
 
-/** What stands in place of a member's figures when its reading is not ok, the longest wording first; null: it is ok. */
+/** Returns the texts that replace a member's metrics when its reading is not ok, longest first; null if it is ok. */
 function troubleOf(row: RowReading, view: View, now: number): readonly Span[] | null {
   if (row.reading === 'ok') return null;
   const age = row.ageMs === null ? null : row.ageMs + sinceView(view, now);
@@ -91,7 +91,7 @@ function troubleOf(row: RowReading, view: View, now: number): readonly Span[] | 
   }
   if (row.reading === 'failed') {
     const silence = age === null ? 'never answered' : `no answer for ${duration(age)}`;
-    // That a question timed out is what `no answer` says already.
+    // Omit a timeout error, because `no answer` already conveys it.
     const why =
       row.error === undefined || row.error.startsWith('no answer') ? [] : [`✖ ${silence} · ${clean(row.error)}`];
     const short = age === null ? '✖ silent' : `✖ silent ${duration(age)}`;
@@ -100,20 +100,20 @@ function troubleOf(row: RowReading, view: View, now: number): readonly Span[] | 
   return [span(age === null ? 'asking' : `stale ${duration(age)}`, 'faint')];
 }
 
-/** `etcd2 ★`: a member's name, marked where it leads. */
+/** Renders a member's name, with a star for the leader: `etcd2 ★`. */
 const memberCell = (name: string, leads: boolean): Span =>
   leads ? span(`${clean(name)} ★`, 'strong') : span(clean(name));
 
 /**
- * What the row of a member is told from all others by: members of two systems may have the same name, and one member may be of
- * several clusters, as a Sentinel that watches them all. Only then the cluster is in it, so that a row stays selected when one more
- * comes.
+ * Returns a unique row key. Members of two systems may share a name, and one member (such as a Sentinel) may belong to
+ * several clusters. The cluster is only included for such repeats, so that a row stays selected when a cluster is
+ * added.
  */
 function memberKey(system: System, name: string, cluster: PaneOptions['cluster']): string {
   const key = `${system}:${name}`;
   return cluster?.above.includes(key) ? `${key}${of}${cluster.name}` : key;
 }
-/** In nobody's name. */
+/** A character that cannot occur in a name. */
 const of = '\n';
 export function memberOf(key: string): { readonly system: System; readonly name: string } {
   const [member = ''] = key.split(of, 1);
@@ -121,7 +121,6 @@ export function memberOf(key: string): { readonly system: System; readonly name:
   return { system: member.slice(0, end) as System, name: member.slice(end + 1) };
 }
 
-/** The table of a system's members. */
 export const memberTable = <Row extends RowReading>(
   system: System,
   { columns, rows }: { readonly columns: readonly Column<Row>[]; readonly rows: readonly Row[] },
@@ -153,10 +152,10 @@ export const memberColumn = <Row extends Named>(leads: (row: Row) => boolean): C
   sort: (row) => row.name,
 });
 
-/** Points of the history, one for five seconds. */
+/** The number of history points in five minutes, at one point per five seconds. */
 export const fiveMinutes = 60;
 
-/** The last five minutes of a figure of a member, as far as its history goes; `floor` as in `sparkline`. */
+/** A column with a sparkline of up to five minutes of a member's metric; `floor` is as in `sparkline`. */
 export const sparkColumn = (title: string, history: History, figure: string, floor: number): Column<Named> => ({
   id: 'spark',
   title,
@@ -167,7 +166,7 @@ export const sparkColumn = (title: string, history: History, figure: string, flo
   cell: (row, columns) => sparkline(history.series(`${figure}:${row.name}`), fiveMinutes, columns, floor),
 });
 
-/** The last column of a member table: how long the last answer took. */
+/** The last column of a member table: the latency of the last response. */
 export const latencyColumn = <Row extends { readonly latencyMs: number | null }>(): Column<Row> => ({
   id: 'rtt',
   title: 'RTT',
@@ -178,6 +177,6 @@ export const latencyColumn = <Row extends { readonly latencyMs: number | null }>
   sort: (row) => row.latencyMs,
 });
 
-/** Names for a title: the first few, or a dash. */
+/** Formats the first few names for a title, or a dash if there are none. */
 export const namesOf = (rows: readonly Named[]): string =>
   rows.length === 0 ? '–' : clean(list(rows.map((row) => row.name)));

@@ -1,6 +1,6 @@
 import type { Choice, Preview } from './types.ts';
 
-/** A preview with nothing in it but what is given; one way to go on unless there are others. */
+/** Creates a preview with defaults: no diff and a single choice to continue. */
 export const previewOf = (parts: Partial<Preview> & Pick<Preview, 'effects' | 'literal'>): Preview => ({
   diff: [],
   choices: [{ id: 'go', label: 'go on' }],
@@ -8,16 +8,16 @@ export const previewOf = (parts: Partial<Preview> & Pick<Preview, 'effects' | 'l
   ...parts,
 });
 
-/** What can't be done after all, and why. */
+/** Creates a preview that refuses the action and gives the reason. */
 export const refusal = (why: string): Preview => previewOf({ effects: [], literal: [], refused: why });
 
-/** First where going on would break something: Enter then does nothing. */
+/** List this choice first when continuing would be destructive, so that pressing Enter does nothing. */
 export const leaveIt: Choice = { id: 'leave', label: 'leave it as it is' };
 export const leftAlone = 'left as it was';
 
 /**
- * Compose's words for starting what is missing; it touches nothing that runs. With `--no-deps` Compose would note that they
- * depend on nobody, and the next `up` would make them anew for that.
+ * The Compose arguments that start missing services without touching running ones. `--no-deps` is avoided because
+ * Compose would record that the services have no dependencies, and the next `up` would then recreate them.
  */
 export const startWords = (services: readonly string[]): readonly string[] => [
   ...['up', '--detach', '--no-build', '--no-recreate'],

@@ -1,13 +1,13 @@
-/** Why a container starts again and again, by what it says last: the first that fits, the special before the general. */
+/** A known cause of a crash loop, matched against the last log lines. The first match wins, so specific ones go first. */
 export type RestartCause = {
   readonly pattern: RegExp;
-  /** The rest of a sentence: `it cannot …`. Groups of the pattern stand for `$1`. */
+  /** A sentence fragment, such as `it cannot …`. `$1` is replaced by the first group of the pattern that matched. */
   readonly cause: string;
   readonly mend: string;
   readonly source: string;
 };
 
-/** The whole cure of an etcd member whose data is gone, or another's. */
+/** The fix for an etcd member that has lost its data or holds the data of another cluster. */
 export const rejoining =
   'Take it out of the cluster (etcdctl member remove ID), empty its data folder, add it (member add) and start it once with --initial-cluster-state existing. On the screen one action does all of that:\nx on it, "Rejoin cluster"';
 
@@ -136,7 +136,7 @@ export const restartCauses: readonly RestartCause[] = [
   },
 ];
 
-/** What a container ended of, by its last lines, oldest first; null: none of the known causes. */
+/** Finds why a container exited from its last log lines (oldest first). Returns null if no known cause matches. */
 export function causeOf(
   lines: readonly string[],
   causes: readonly RestartCause[] = restartCauses,

@@ -3,36 +3,36 @@ import type { Access, Engine } from '../../engine/types.ts';
 import type { Snapshot, Stranded } from '../../stack/snapshot.ts';
 import type { Open } from '../system.ts';
 
-/** What a client does at a member, or holds there. */
+/** A client session on a member. */
 export type Session = {
-  /** Within its member: the process of a Postgres. */
+  /** Unique within the member. For Postgres it is the backend pid. */
   readonly id: string;
   readonly user: string;
   readonly database: string;
-  /** As it calls itself; '' where it does not. */
+  /** The application name that the client reports; '' if it reports none. */
   readonly application: string;
-  /** null: it came from within the member's container. */
+  /** The client's address; null if it connected from inside the member's container. */
   readonly address: string | null;
   readonly port: number | null;
-  /** How long it has been connected at least, ms. */
+  /** Lower bound of the connection's age, in ms. */
   readonly ageMs: number;
-  /** How long its transaction has been open, ms; absent: it has none. */
+  /** Age of the open transaction in ms; absent if there is none. */
   readonly transactionMs?: number | undefined;
-  /** `active`, `idle`, `idle in transaction` … */
+  /** For example `active`, `idle` or `idle in transaction`. */
   readonly state: string;
-  /** How long it has been in that state, ms. */
+  /** Time spent in the current state, in ms. */
   readonly sinceMs: number;
-  /** What it waits for, `Lock relation`; null: nothing. */
+  /** The wait event, such as `Lock relation`; null if the session is not waiting. */
   readonly waits: string | null;
-  /** Those that hold what it waits for. */
+  /** Ids of the sessions that block this one. */
   readonly blockedBy: readonly string[];
-  /** What it runs, or has run last. */
+  /** The current or most recent query. */
   readonly query: string;
-  /** The same with its passwords, to be planned and never shown. `partial`: its beginning. */
+  /** The unredacted query, used for EXPLAIN and never displayed. `partial` means that the text is truncated. */
   readonly statement?: { readonly text: string; readonly partial: boolean } | undefined;
 };
 
-/** A command that took long; `at`: epoch ms. */
+/** A slow log entry. `at` is in epoch ms. */
 export type Slow = Pick<Session, 'id' | 'application'> & {
   readonly at: number;
   readonly tookMs: number;
@@ -40,44 +40,44 @@ export type Slow = Pick<Session, 'id' | 'application'> & {
   readonly address: string;
 };
 
-/** What a member has refused or evicted: how often, how often of that since somebody looks, and why. */
+/** A member's counter of rejections or evictions. `count` is the total, `added` the increase since watching began. */
 export type Refusal = { readonly id: string; readonly count: number; readonly added: number; readonly why: string };
 
 export type LargeKey = Readonly<Record<'id' | 'name' | 'database' | 'type', string>> & { readonly bytes: number };
 type Scan = { readonly scanned: number; readonly total: number; readonly done: boolean };
 export type Scanned = Scan & { readonly largest: readonly LargeKey[] };
 
-/** What helps a client that stays with the former leader, that is back late, or whose requests hang. */
+/** Advice for a client that stays on the former leader (`stranded`), recovers late, or has requests that hang. */
 export type Cure = { readonly of: 'stranded' | 'late' | 'hangs'; readonly text: string; readonly source: string };
 
-/** What a client runs on, as far as that decides which driver it has. */
+/** A client's language runtime, which determines its database driver. */
 export type Runtime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
 
-/** A cure that is given only to clients of these runtimes; without `runtimes`, to all. */
+/** A remedy that applies only to clients with one of these runtimes, or to all clients if `runtimes` is absent. */
 export type RuntimeCure = Cure & { readonly runtimes?: readonly Runtime[] };
 
-/** Where a member's log is: the id of its container. */
+/** Access to a member's log. `id` is the id of its container. */
 export type MemberLog = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
 
-/** What a system knows of its clients; what it does not have is left out. All of it throws StackError. */
+/** Queries about a system's clients. Unsupported ones are omitted. All of them can throw StackError. */
 export type Clients = {
-  /** `end-session` among its actions ends one. */
+  /** Lists the sessions. The system's `end-session` action terminates one. */
   readonly sessions: Open<readonly Session[]>;
   readonly slow?: Open<readonly Slow[]>;
   readonly refusals?: Open<readonly Refusal[]>;
-  /** Each ask scans further. */
+  /** Finds the largest keys. Each call continues the scan. */
   readonly keys?: Open<Scanned>;
-  /** All of a session's query, and its plan; without passwords. */
+  /** Return a session's full query text (`whole`) and its query plan (`explain`), with passwords redacted. */
   readonly whole?: (way: Access, session: Session) => Promise<string>;
   readonly explain?: (way: Access, session: Session) => Promise<string>;
-  /** Of the sessions at a member that does not lead, those that try to write. */
+  /** Returns the sessions that are trying to write to a member that is not the leader. */
   readonly writing?: (sessions: readonly Session[], way: Access, log: MemberLog) => Promise<readonly Session[]>;
-  /** Whether that member led before the one that does now, and not long ago. */
+  /** Whether the member was the previous leader and lost that role recently. */
   readonly hasLed?: (of: Stranded, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
   readonly cures?: readonly RuntimeCure[];
 };
 
-/** The member that a row is of: `key` is the row's own among those of all. */
+/** The member that a table row belongs to. `key` identifies the row across all members. */
 export type At = {
   readonly key: string;
   readonly system: System;
@@ -86,12 +86,12 @@ export type At = {
   readonly role: string;
 };
 
-/** The container that it comes from, else the program of this machine, else its address. */
+/** Names the client by its container, or else by its local program, or else by its address. */
 export type From = { readonly client: string };
 
 export type SessionRow = Session & At & From;
 
-/** The connections of one client to one member. `states`: `3 idle`; `ageMs`: of the oldest, null where the member does not say. */
+/** One client's connections to one member. `states` look like `3 idle`. `ageMs` is the oldest one's age, null if unknown. */
 export type Talk = At &
   From & {
     readonly connections: number;
@@ -102,34 +102,34 @@ export type Talk = At &
 
 export type SessionView = 'sessions' | 'clients' | 'slow' | 'refusals' | 'keys';
 
-/** What a session of that member is called among those of all. */
+/** Builds a session key that is unique across all members. */
 export const keyOf = ({ system, member }: Pick<SessionRow, 'system' | 'member'>, id: string): string =>
   `${system} ${member} ${id}`;
 
-/** A session in its place: under the one that it waits for. */
+/** A session in the blocking tree, nested under the session that blocks it. */
 export type PlacedSession = SessionRow & {
   readonly depth: number;
-  /** How many wait for it, directly or not. */
+  /** Number of sessions that this one blocks, directly or indirectly. */
   readonly holdsUp: number;
 };
 
 export type SessionsSeen = {
-  /** In their places, whoever holds others up first. */
+  /** In blocking-tree order, with the sessions that block others first. */
   readonly rows: readonly PlacedSession[];
   readonly talks?: readonly Talk[];
   readonly slow?: readonly (Slow & At & From)[];
   readonly refusals?: readonly (Refusal & At)[];
   readonly keys?: readonly (LargeKey & At)[];
   readonly scans?: readonly Scan[];
-  /** Sentences: who could not be asked, and why. */
+  /** One sentence for each member that could not be queried, with the reason. */
   readonly unread: readonly string[];
 };
 
 export type Sessions = {
-  /** Asks all members what a view shows, once a second while it is not held, until what it returns is called. */
+  /** Polls all members for the view's data once a second, except while `isHeld`. Returns a function that stops polling. */
   watch(view?: SessionView, isHeld?: () => boolean): () => void;
   whole(row: SessionRow): Promise<string>;
   explain(row: SessionRow): Promise<string>;
-  /** null: nobody has answered yet. */
+  /** `get` returns null until a member has answered. */
   readonly latest: { get(): SessionsSeen | null; subscribe(listener: () => void): () => void };
 };

@@ -4,20 +4,20 @@ import { type Cell, cell } from '../../text/plain-table.ts';
 
 type Part = { readonly verdict: Level; readonly members: readonly RowReading[] };
 
-/** A system in the text of `status`. */
+/** Describes how the `status` command prints one system. */
 export type StatusPart<Report extends Part = Part> = {
-  /** Beside its name and verdict, most important first. */
+  /** Returns the facts printed next to the system's name and verdict, most important first. */
   facts(report: Report): readonly string[];
   readonly columns: readonly (string | Cell)[];
-  /** A member's cells. In the last column stands what is to be noted of it. */
+  /** Returns the table cells of a member. The last column holds notes about the member. */
   cells(row: Report['members'][number], report: Report): readonly Cell[];
 };
 
-/** A member's name, marked where it leads. */
+/** Builds the cell with a member's name. `mark` adds the star that identifies the leader. */
 export const nameCell = (row: RowReading, mark: boolean): Cell =>
   cell(`${row.name}${mark ? ' ★' : ''}`, mark ? 'bold' : undefined);
 
-/** How current a row is where it is not, else what others say of it. */
+/** Builds the note cell: the status, age and error of the reading if it is not ok, and otherwise the given notes. */
 export function note(row: { reading: string; ageMs: number | null; error?: string }, ...others: string[]): Cell {
   if (row.reading === 'ok') return cell(others.filter(Boolean).join(', '), 'yellow');
   if (row.reading === 'absent' && row.error !== undefined) return cell(row.error, 'red');
@@ -28,7 +28,7 @@ export function note(row: { reading: string; ageMs: number | null; error?: strin
   );
 }
 
-/** Old figures are not shown as current ones. */
+/** Returns `value` only if the row's reading is ok or stale, so that outdated metrics are not shown as current. */
 export const now = <T>(row: RowReading, value: T): T | null =>
   row.reading === 'ok' || row.reading === 'stale' ? value : null;
 

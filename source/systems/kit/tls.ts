@@ -8,7 +8,7 @@ import type { Certificate, Endpoint, SslPolicy, Tls } from '../../engine/types.t
  */
 export function tlsOptions(client: Tls, { host, ssl }: Endpoint): ConnectionOptions {
   const certificate = typeof client === 'object' ? client : null;
-  // Server Name Indication takes no addresses (RFC 6066, section 3).
+  // Server Name Indication does not allow IP addresses (RFC 6066, section 3).
   const sni = isIP(host) === 0 ? { servername: host } : {};
   if (ssl?.ca === undefined) return { ...sni, ...keyPair(certificate), rejectUnauthorized: false };
   return {
@@ -22,12 +22,12 @@ export function tlsOptions(client: Tls, { host, ssl }: Endpoint): ConnectionOpti
 const keyPair = (certificate: Certificate | null) =>
   certificate === null ? {} : { cert: certificate.cert, key: certificate.key };
 
-/** Patroni closes each connection, and a bundle of CAs is too slow to parse for every poll. */
+/** Caches TLS contexts, because Patroni closes each connection and a CA bundle is too slow to parse on every poll. */
 const contexts = new WeakMap<object, Map<string | undefined, SecureContext>>();
 
 function contextFor(ca: NonNullable<SslPolicy['ca']>, certificate: Certificate | null): SecureContext {
   const known = contexts.get(ca) ?? new Map<string | undefined, SecureContext>();
-  // An empty list trusts no one. An intermediate CA counts as a root, as it does for etcd.
+  // An empty list trusts no CA. An intermediate CA is trusted like a root, as in etcd.
   const context =
     known.get(certificate?.cert) ??
     tls.createSecureContext({ ca: ca.flatMap(expand), allowPartialTrustChain: true, ...keyPair(certificate) });
@@ -35,12 +35,12 @@ function contextFor(ca: NonNullable<SslPolicy['ca']>, certificate: Certificate |
   return context;
 }
 
-/** Node reads the operating system's CAs since 22.15; before that it has only its own list. */
+/** Expands `system` to the system's CAs. Before 22.15, Node cannot read them and has only its bundled list. */
 const expand = (ca: string): readonly string[] =>
   ca !== 'system' ? [ca] : (tls.getCACertificates?.('system') ?? []).concat(tls.rootCertificates);
 
 function checkHostNames(names: readonly string[], peer: PeerCertificate): Error | undefined {
-  // libpq also matches an address against the Common Name of a certificate that lists no address (manual, "SSL Support").
+  // libpq also matches an IP address against the Common Name if the certificate lists no IP (manual, "SSL Support").
   const isCommonName = (name: string) =>
     isIP(name) !== 0 && peer.subject?.CN === name && !peer.subjectaltname?.includes('IP Address:');
   if (names.some((name) => isCommonName(name) || tls.checkServerIdentity(name, peer) === undefined)) return undefined;

@@ -7,163 +7,163 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import type { PatroniSettle } from '../patroni/actions/settle.ts';
 import type { RedisSettle } from '../redis/actions/settle.ts';
 
-/** What is seen of the stack at one moment. */
+/** The observed state of the stack at one moment. */
 export type Seen = { readonly snapshot: Snapshot; readonly report: Report };
 
-/** Whom an action is about: a container, a member with the container behind it, a cluster (no container), the stack. */
+/** The target of an action: a container, a member and its container, a cluster (no container), or the whole stack. */
 export type Target = {
-  /** As people call it: service or container, member, system, or stack. */
+  /** The display name of the service, container, member, system or stack. */
   readonly name: string;
   readonly system: System | null;
-  /** Name within its system, where it is a member. */
+  /** The member's name within its system; null if the target is not a member. */
   readonly member: string | null;
-  /** Name of its container. */
+  /** Name of the container. */
   readonly container: string | null;
 };
 
 /**
- * safe: nobody outside notices. disrupts: a member, or writes, stop for a while. destroys: data, a container, or what can't
- * be had back is gone; a person types the target's name.
+ * `safe`: clients notice nothing. `disrupts`: a member or writes stop for a while. `destroys`: data, a container or
+ * something else is lost for good, so the user must confirm by typing the target's name.
  */
 export type Danger = 'safe' | 'disrupts' | 'destroys';
 
-/** Which rows of a menu it is offered on, and under which heading. */
+/** Determines on which rows the menu offers an action, and under which heading. */
 export type Scope = 'container' | 'member' | 'cluster' | 'stack' | 'profile';
 
-/** What has to be typed before the effect can be told. */
+/** A prompt for input that the action needs before it can be previewed. */
 export type Ask = {
-  /** `Setting and value`, `File`. */
+  /** The prompt's label, such as `Setting and value` or `File`. */
   readonly what: string;
-  /** Examples of it. */
+  /** Example input. */
   readonly hint: string;
   readonly initial: string;
 };
 
-/** One way to go on; the first is Enter's. Its id is the business of the action. */
+/** An option in the confirmation dialog. Enter selects the first one. Only the action interprets the id. */
 export type Choice = { readonly id: string; readonly label: string };
 
 export type DiffLine = { readonly sign: '+' | '-' | ' '; readonly text: string };
 
-/** What would happen, as it is known just now. Two that are equal (by JSON) mean the same. */
+/** What an action would do in the current state. Two previews are equivalent if their JSON is equal. */
 export type Preview = {
-  /** Sentences: who is concerned and what stops for how long. */
+  /** Sentences that describe what is affected, what stops, and for how long. */
   readonly effects: readonly string[];
-  /** The requests and commands that will be sent, word for word, without secrets. */
+  /** The exact requests and commands that will be sent, without secrets. */
   readonly literal: readonly string[];
-  /** The same for the timeline and recordings, where somebody typed what may be a secret; left out: `literal` has none. */
+  /** A redacted `literal` for the timeline and recordings. Omitted if `literal` has no user input that may be secret. */
   readonly kept?: readonly string[];
-  /** What changes in a setting; empty where it is none. */
+  /** The change to a setting; empty if the action changes no setting. */
   readonly diff: readonly DiffLine[];
   /** Never empty. */
   readonly choices: readonly Choice[];
-  /** Why it can't be done after all, a sentence; null: it can. */
+  /** A sentence that explains why the action cannot run; null if it can. */
   readonly refused: string | null;
 };
 
-/** What is known when an action is looked at. */
+/** The input for previewing an action. */
 export type Given = {
-  /** Never empty; more than one only where `many`. */
+  /** Never empty. Holds several targets only if the action sets `many`. */
   readonly targets: readonly Target[];
-  /** What was typed for `ask`; '' where nothing is asked. */
+  /** The user's answer to the `ask` prompt; '' if the action has no prompt. */
   readonly input: string;
   readonly seen: Seen;
   readonly means: ActionMeans;
 };
 
 export type Running = Given & {
-  /** Id of the choice. */
+  /** Id of the option that the user chose. */
   readonly choice: string;
-  /** Tells a step as it begins or is done: `patroni2 restarted`. */
+  /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly say: (text: string) => void;
-  /** Aborted by the person: stop at the next safe moment, and say what was left undone. */
+  /** Fires when the user cancels. The action must stop at the next safe point and report what it did not finish. */
   readonly signal: AbortSignal;
 };
 
-/** Everything that changes the world, as data: menus, dialogs, keys, the headless commands and the timeline use the same. */
+/** Defines an operation that changes the stack. Menus, dialogs, keys, CLI commands and the timeline share the definition. */
 export type Action = {
-  /** Dotted and unique: `container.restart`, `patroni.reinitialise`, `profile.minimal`. */
+  /** A unique dotted id, such as `container.restart`, `patroni.reinitialise` or `profile.minimal`. */
   readonly id: string;
   /** Two or three words. */
   readonly label: string;
-  /** One sentence. */
+  /** A one-sentence description. */
   readonly does: string;
   readonly scope: Scope;
-  /** Of members and clusters: whose; null: everybody's. */
+  /** For member and cluster actions, the system they apply to; null means every system. */
   readonly system: System | null;
   readonly danger: Danger;
-  /** Does several marked targets in one go. */
+  /** Whether the action accepts several selected targets at once. */
   readonly many: boolean;
   readonly ask: Ask | null;
-  /** Of a profile: its services. */
+  /** For a profile action, the services of the profile. */
   readonly services?: readonly string[];
-  /** Why not now, by what is seen: a sentence's end as in "not now: …"; null: it can be done. Cheap and pure. */
+  /** Returns why the action is unavailable (shown after "not now: "), or null if it is available. Must be cheap and pure. */
   unavailable(target: Target, seen: Seen): string | null;
-  /** Looks closer, changes nothing. @throws StackError */
+  /** Works out what the action would do, without changing anything. @throws StackError */
   preview(given: Given): Promise<Preview>;
-  /** Does it, each step awaited by its condition; resolves with a sentence of what came of it. @throws StackError */
+  /** Runs the action and waits for each step to take effect. Resolves with a one-sentence result. @throws StackError */
   run(running: Running): Promise<string>;
 };
 
-/** What a change that was cut short has left behind, and how it is put right: kept in the fault journal. */
+/** A step, stored in the fault journal, that undoes what an interrupted action left behind. */
 export type ActionUndo = RedisSettle | PatroniSettle | SystemUndo;
 /** An undo step that the journal stores without interpreting it: `System.undo[action]` of that system runs it. */
 export type SystemUndo = {
   readonly op: 'system';
   readonly system: System;
   readonly action: string;
-  /** What is undone, for messages: `pause of pgbouncer`. */
+  /** Names the change in messages, such as `pause of pgbouncer`. */
   readonly name: string;
   /** Stored on disk, so it must not contain secrets. */
   readonly data: Readonly<Record<string, string | number | boolean | null>>;
 };
-/** The same of a container; `end`: one that removes itself then. */
+/** An undo step for a container. `end` kills a container that then removes itself. */
 export type ContainerUndo = { readonly op: 'start' | 'end'; readonly container: string; readonly name: string };
 
-/** What actions work with; connected when first asked for. */
+/** The dependencies of actions. Connections are opened on first use. */
 export type ActionMeans = {
   readonly engine: Engine;
   readonly env: NodeJS.ProcessEnv;
-  /** Compose project, or stack, that is meant. */
+  /** Name of the selected Compose project or stack. */
   readonly project: string;
-  /** Members and the ways to them, surveyed anew at each call. */
+  /** Returns the members and how to connect to them. Each call runs discovery again. */
   readonly access: () => Promise<readonly Access[]>;
-  /** Containers of the project, running or not. */
+  /** Lists the project's containers, including stopped ones. */
   readonly containers: () => Promise<readonly ContainerDetails[]>;
-  /** What was seen last. */
+  /** Returns the most recently observed state. */
   readonly seen: () => Seen | null;
-  /** Resolves with the first that fulfils it. @throws StackError `timeout`, which says `what` was waited for */
+  /** Resolves with the first state that meets the condition. @throws StackError `timeout`, whose message includes `what` */
   readonly until: (
     fulfilled: (seen: Seen) => boolean,
     patience: { readonly deadlineMs: number; readonly what: string; readonly signal?: AbortSignal },
   ) => Promise<Seen>;
-  /** The compose file behind the containers, and Compose on it. @throws StackError `precondition`: why there is none */
+  /** Returns the containers' compose project and a Compose runner. @throws StackError `precondition` if there is no file */
   readonly compose: () => Promise<ComposeMeans>;
-  /** `docker` or `podman`, told which engine. */
+  /** Runs `docker` or `podman` against the selected engine. */
   readonly cli: Run;
-  /** What stands in the journal, a sentence each: what somebody is changing just now, and what was left behind. */
+  /** Describes each journal entry in one sentence: changes in progress, and changes that were never undone. */
   readonly unsettled: () => Promise<readonly string[]>;
   /**
-   * Puts right what an earlier change has left behind, which could not be at the time: a member did not answer. Before
-   * anything is changed for a while, or as it is now would be taken for as it was. @throws StackError where it can't be yet;
-   * a `SystemUndo` that fails changes no such setting, and only stays in the journal
+   * Undoes earlier changes that could not be undone at the time because a member did not answer. Call it before making
+   * a temporary change, or a leftover value would be saved as the original. @throws StackError if the undo still fails.
+   * A failed `SystemUndo` does not throw, because it affects no such setting; it stays in the journal.
    */
   readonly settle: () => Promise<void>;
   /**
-   * Writes down how to put right what is about to be changed for a while; the next start of paws-top does it should this
-   * process die. Resolves with what takes that back out again, or leaves it
-   * there for `settle` where it could not be put back.
+   * Writes the undo steps for a temporary change to the journal, so that the next start of paws-top runs them if this
+   * process dies. Resolves with a function that removes the entry. If the change could not be undone, pass `left: true`
+   * to that function to keep the entry for `settle`.
    */
   readonly keep: (
     what: string,
     undo: readonly (ActionUndo | ContainerUndo)[],
-    /** `maxMs`: after this time the change is undone although this process is still running. Default: one hour. */
+    /** `maxMs`: after this time the change is undone even if this process is still running. Default: one hour. */
     options?: { readonly maxMs?: number },
   ) => Promise<(how?: { readonly left: boolean }) => Promise<void>>;
 };
 
 export type ComposeMeans = {
   readonly project: ComposeProject;
-  /** Compose with these profiles switched on. */
+  /** Returns a Compose runner with these profiles enabled. */
   readonly with: (profiles: readonly string[]) => Compose;
 };
 
@@ -176,23 +176,23 @@ export type ActionProgress = {
   readonly startedAt: number;
   readonly steps: readonly { readonly at: number; readonly text: string }[];
   readonly stage: 'running' | 'stopping' | 'done' | 'failed';
-  /** Set when it has ended. */
+  /** null until the action has ended. */
   readonly endedAt: number | null;
-  /** What came of it, or why not. */
+  /** The result message, or the reason for the failure. */
   readonly result: string | null;
-  /** Set when nothing was started, since this is what would happen now, and not what the person was shown. */
+  /** The current preview. Set if the action was not started because this differs from the preview that the user confirmed. */
   readonly fresh?: Preview;
 };
 
-/** What the screen drives. One action at a time. */
+/** Lets the UI preview and run actions. Only one action runs at a time. */
 export type Actions = {
-  /** Every action there is; with those of the compose file's profiles once `refresh` has read it. */
+  /** Returns all actions. Those for Compose profiles are included once `refresh` has read the compose file. */
   list(): readonly Action[];
   refresh(): Promise<void>;
   /** @throws StackError */
   preview(action: Action, targets: readonly Target[], input: string, seen: Seen): Promise<Preview>;
   readonly progress: { get(): ActionProgress | null; subscribe(listener: () => void): () => void };
-  /** @throws StackError when one is running */
+  /** @throws StackError if an action is already running */
   start(
     action: Action,
     how: {
@@ -202,8 +202,8 @@ export type Actions = {
       readonly preview: Preview;
     },
   ): void;
-  /** Asks it to stop at the next safe moment; resolves when it has ended. */
+  /** Asks the running action to stop at the next safe point, and resolves when it has ended. */
   stop(): Promise<void>;
-  /** Forgets one that has ended. */
+  /** Clears the progress of a finished action. */
   dismiss(): void;
 };

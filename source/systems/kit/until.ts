@@ -4,8 +4,8 @@ import { StackError } from '../../base/errors.ts';
 type Patience = { readonly everyMs: number; readonly deadlineMs: number; readonly what: string };
 
 /**
- * Asks until the answer is not null. Silence is asked again; a refusal is not. @throws StackError `timeout`, which says
- * what was waited for, with the last silence as its cause
+ * Polls until the result is not null. Retries after any StackError except `rejected`.
+ * @throws StackError `timeout`, which includes `what` in its message and has the last error as its cause
  */
 export async function until<T>(ask: () => Promise<T | null>, { everyMs, deadlineMs, what }: Patience): Promise<T> {
   const startedAt = performance.now();
@@ -25,5 +25,5 @@ export async function until<T>(ask: () => Promise<T | null>, { everyMs, deadline
   }
 }
 
-/** Asks once more where there was no answer: a busy member misses a deadline. @throws StackError of the second time */
+/** Retries once on failure, because a busy member can miss a timeout. @throws StackError from the second attempt */
 export const twice = <T>(ask: () => Promise<T>): Promise<T> => ask().catch(ask);

@@ -7,11 +7,11 @@ import process from 'node:process';
 import type { Writable } from 'node:stream';
 import { StackError } from '../../base/errors.ts';
 
-/** A file as a person typed it: from the folder where the program was started, or from home. */
+/** Resolves a path that the user typed, relative to the working directory or, with `~/`, to the home directory. */
 export const pathOf = (typed: string): string =>
   typed.startsWith('~/') ? join(homedir(), typed.slice(2)) : resolve(typed);
 
-/** What stands in the way of writing there; null: nothing. `exists`: something would be replaced. */
+/** Checks an output path. `obstacle` is why it cannot be written, or null. `exists` means a file would be replaced. */
 export async function wayTo(path: string): Promise<{ readonly exists: boolean; readonly obstacle: string | null }> {
   const [folder, file, part] = await Promise.all([kindOf(dirname(path)), kindOf(path), kindOf(`${path}.part`)]);
   const exists = file !== null;
@@ -30,22 +30,22 @@ const inTheWay = (path: string): string =>
   `${path}.part is there: of one that is being written, or was killed while it was; remove it first`;
 
 /**
- * Writes a file that is there whole or not at all: into FILE.part, which gets its name when everything is on the disk, and
- * is gone when that fails. Only its owner can read it. @throws StackError `precondition`, or what `fill` throws
+ * Writes a file atomically: writes FILE.part, renames it once the data is on disk, and deletes it on failure. Only the
+ * owner can read the file. @throws StackError `precondition`, or any error that `fill` throws
  */
 export async function writeWhole<T>(path: string, fill: (file: Writable) => Promise<T>): Promise<T> {
   const part = `${path}.part`;
-  // On the disk, not only on its way there, before it is closed.
+  // `flush` syncs the data to disk before the file is closed.
   const file = createWriteStream(part, { flags: 'wx', mode: 0o600, flush: true });
   const sweep = () => rmSync(part, { force: true });
   const closed = once(file, 'close');
-  closed.catch(() => {}); // its error is thrown where it is met first
+  closed.catch(() => {}); // the error is thrown by whichever await hits it first
   try {
     await once(file, 'open');
   } catch (error) {
     throw cannotWrite(path, error);
   }
-  // A second Ctrl+C waits for nobody.
+  // A second Ctrl+C exits immediately, without running the catch block below.
   process.once('exit', sweep);
   try {
     const result = await fill(file);
@@ -62,7 +62,7 @@ export async function writeWhole<T>(path: string, fill: (file: Writable) => Prom
   }
 }
 
-/** Errors of the file system as sentences, others as they are. */
+/** Converts a file system error to a readable StackError. Returns other errors unchanged. */
 function cannotWrite(path: string, error: unknown): unknown {
   const { code, syscall } = (error ?? {}) as { code?: unknown; syscall?: unknown };
   if (error instanceof StackError || typeof code !== 'string' || typeof syscall !== 'string') return error;

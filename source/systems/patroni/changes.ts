@@ -7,12 +7,12 @@ import { arrow, fact, type Mood, pairs, tell } from '../kit/changes.ts';
 import type { Meaning } from '../system.ts';
 import { isSync } from './rows.ts';
 
-/** Who leads and whether it takes writes, sync standbys, maintenance, streams. */
+/** Lists the changes between two reports: leader, writability, sync standbys, maintenance mode and streaming. */
 export function patroniChanges(old: PatroniReport, now: PatroniReport): Difference[] {
   const say = (level: Mood, text: string, subject: string | null = null) => tell('patroni', level, text, subject);
   const syncOf = (report: PatroniReport) => report.members.filter((row) => isSync(row.role)).map((row) => row.name);
   const [syncWas, syncIs] = [list(syncOf(old)), list(syncOf(now))];
-  // Between two leaders there is no timeline of the cluster, so that of the members stands in.
+  // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
   const timelineWas = old.timeline ?? highest(old.members.map((row) => row.timeline));
   const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
   return [

@@ -4,12 +4,12 @@ import { beatsAmong, type Cluster } from '../kit/clusters.ts';
 
 type Row = NonNullable<Snapshot['patroni']>[number];
 
-/** By scope, as the members say, else as configured, and by the group of Citus; of whom neither is known is with the first. */
+/** Groups members by scope (as reported, else as configured) and Citus group. Members with no known scope join the first. */
 export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.patroni ?? [];
   const clusterOf = ({ cluster, reading }: Row): string | null => {
     const scope = reading.value?.scope;
-    // Only the configuration has the group: `scope/1`.
+    // Only the configured name includes the Citus group, as in `scope/1`.
     return (scope === undefined || cluster?.startsWith(`${scope}/`) ? cluster : scope) ?? null;
   };
   const groups = Map.groupBy(nodes, clusterOf);
@@ -26,7 +26,7 @@ export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   });
 }
 
-/** Of several etcd clusters the one that Patroni's configuration names. */
+/** If there are several etcd clusters, keeps only the one named in Patroni's configuration. */
 function withStore(snapshot: Snapshot, members: readonly Row[]): Snapshot {
   const stores = etcdClusters(snapshot);
   if (stores.length < 2) return snapshot;

@@ -41,7 +41,7 @@ export const postgresConnections: Strings = (ways, report) => {
   };
 };
 
-/** The application's in our own stack (compose/patroni/post-bootstrap makes it), else the superuser. */
+/** Returns the application user of the shipped stack (created by compose/patroni/post-bootstrap), or else the superuser. */
 function databaseUser(patroni: readonly Access[], containers: readonly ContainerDetails[]): DatabaseUser {
   const password = containers.map(({ env }) => env.PAWS_APP_PASSWORD).find((value) => value !== undefined);
   if (password !== undefined) return { username: 'paws', password, database: 'paws' };
@@ -49,23 +49,23 @@ function databaseUser(patroni: readonly Access[], containers: readonly Container
   return { ...(known?.credentials ?? nobody), database: known?.database ?? 'postgres' };
 }
 
-/** Whom an application is in Postgres. */
+/** The Postgres login that an application uses. */
 type DatabaseUser = Credentials & { readonly database: string };
 
 type Postgres = {
   readonly places: readonly Place[];
   readonly user: DatabaseUser;
-  /** Name of the member that leads; null: nobody, or not known. */
+  /** Name of the leader; null if there is none or it is unknown. */
   readonly leader: string | null;
 };
 
 /**
- * A paused host still takes connections and answers nothing: without a deadline for each, a client never asks the next one.
- * In seconds; libpq's least is 2 (PostgreSQL manual, libpq-connect).
+ * A paused host accepts connections but never responds, so without a per-host timeout a client never tries the next
+ * one. In seconds; libpq's minimum is 2 (PostgreSQL manual, libpq-connect).
  */
 const timeout = 3;
 
-/** libpq tells writable from read-only by asking the server, so that it goes along with a leader that moves. */
+/** libpq asks each host whether it is writable, so a multi-host URI follows the leader after a failover. */
 const libpqUri = ({ places, user }: Postgres, password: Password, parameters: string): string => {
   const who = user.username === null ? '' : `${percentEncoded(user.username)}${secretPart(password(user.password))}@`;
   return `postgresql://${who}${places.map(hostPort).join(',')}/${percentEncoded(user.database)}?${parameters}`;
@@ -119,7 +119,7 @@ const oneHost = (title: string, postgres: Postgres, place: Place, note: string):
     note,
   );
 
-/** jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
+/** See jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
 function jdbcUrl({ places, user }: Postgres, password: Password): string {
   const parameters = [
     ...(user.username === null ? [] : [`user=${percentEncoded(user.username)}`]),
@@ -131,7 +131,7 @@ function jdbcUrl({ places, user }: Postgres, password: Password): string {
   return `jdbc:postgresql://${places.map(hostPort).join(',')}/${percentEncoded(user.database)}?${parameters.join('&')}`;
 }
 
-/** SQLAlchemy takes several hosts only in the query. Unlike `host=HOST:PORT`, libpq's two lists can hold IPv6 addresses. */
+/** SQLAlchemy accepts multiple hosts only in the query string. Separate host and port lists also work with IPv6 addresses. */
 function sqlalchemyUrl({ places, user }: Postgres, password: Password): string {
   const hosts = `host=${places.map(({ host }) => host).join(',')}&port=${places.map(({ port }) => port).join(',')}`;
   const login = `${percentEncoded(user.username ?? '')}${secretPart(password(user.password))}`;
@@ -147,13 +147,13 @@ function nodeSnippet({ places, user }: Postgres, password: Password): string {
   return nodePostgresSnippet({ places, options, timeoutMs: timeout * 1_000 });
 }
 
-/** For containers on the same network. */
+/** Connection strings for containers on the same network. */
 const fromInside = (postgres: Postgres): readonly Connection[] =>
   postgres.places.length === 0
     ? []
     : [connection('in its network: libpq', listsHosts, (password) => libpqUri(postgres, password, writes))];
 
-/** The ports at which HAProxy forwards to the leader of these members, from this machine and inside the network. */
+/** Returns the HAProxy addresses that route to these members' leader, as seen from this machine and inside the network. */
 function proxiesOf(
   members: readonly Access[],
   ways: Ways,
@@ -176,7 +176,7 @@ function proxiesOf(
   };
 }
 
-/** Another port of a member, reached in the same manner as the one that is monitored; null: it is not published. */
+/** Returns the endpoint for another port of a member, reached like the monitored port; null if it is not published. */
 function otherPort(member: Access, port: number, ways: Ways): Endpoint | null {
   const { endpoint } = member;
   if (endpoint?.via !== 'published') return endpoint && { ...endpoint, port };

@@ -16,7 +16,7 @@ export const psql: SystemConsole = {
   }),
 };
 
-/** `patronictl list`, and a shell in which patronictl and psql find what they need. */
+/** Runs `patronictl list`, then opens a shell with the environment that patronictl and psql need. */
 export const patronictl: SystemConsole = {
   clients: ['patronictl'],
   command: (ground) => ({
@@ -26,7 +26,7 @@ export const patronictl: SystemConsole = {
   }),
 };
 
-/** libpq's variables. By TCP, as clients come: over its loopback, else by the container's address. */
+/** Returns the libpq variables. Connects over TCP like a client: to loopback first, then to the container's addresses. */
 export function postgresEnv({ postgres }: Access, details: ContainerDetails): Readonly<Record<string, string>> {
   const { username, password } = postgres?.credentials ?? nobody;
   const shown = postgres?.certificate?.files;
@@ -42,10 +42,10 @@ export function postgresEnv({ postgres }: Access, details: ContainerDetails): Re
   };
 }
 
-/** Patroni's own configuration, as it was started with; an image that knows it already keeps its own. */
+/** Points patronictl at the configuration that Patroni was started with, unless the container already sets the variable. */
 function patronictlEnv({ argv, env }: ContainerDetails): Readonly<Record<string, string>> {
   if (env.PATRONICTL_CONFIG_FILE !== undefined) return {};
-  // Its only argument is the configuration: a file or a folder.
+  // Patroni's only argument is its configuration file or directory.
   const file = commandsOf(argv, env)
     .filter(({ program }) => /^patroni(\.py)?$/.test(program))
     .flatMap(({ args }) => args.filter((word) => posix.isAbsolute(word)))[0];

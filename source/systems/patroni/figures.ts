@@ -10,7 +10,7 @@ const ofPostgres = <Field extends string>(
   read: ({ postgres }) => current(postgres, field),
 });
 
-/** What is kept of each member, in the order of its graphs. */
+/** The metrics recorded for each member, in the order of their graphs. */
 export const patroniFigures: readonly FigureOf<PatroniRow>[] = [
   ofPostgres('tps', { key: 'tps', label: 'transactions', unit: 'per-second', floor: 10 }),
   ofPostgres('connections', { key: 'connections', label: 'connections', unit: 'count', floor: 10 }),

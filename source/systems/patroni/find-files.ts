@@ -7,7 +7,7 @@ type Tree = NonNullable<MemberConfig['file']>;
 const usualFiles = ['/etc/patroni/patroni.yml', '/etc/patroni.yml', '/home/postgres/postgres.yml'];
 const isYaml = (name: string): boolean => /\.ya?ml$/.test(name);
 
-/** Patroni's configuration: a file, or the YAML files of a folder in alphabetical order (patroni/config.py, _load_config_path). */
+/** Reads Patroni's config: one file, or a directory's YAML files alphabetically (patroni/config.py, _load_config_path). */
 export const readPatroniConfig: Finding['file'] = async ({ args, env }, read) => {
   const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
   if (inline) return parseYaml(inline);
@@ -38,7 +38,7 @@ function patch(base: Tree, change: Tree): Tree {
 
 const isOn = (value: string | null): boolean => /^(on|true|yes|1)$/i.test(value ?? '');
 
-/** The certificates of the REST API and of PostgreSQL (Patroni's manual, "YAML Configuration Settings"). */
+/** Locates the certificates of the REST API and of PostgreSQL (Patroni's manual, "YAML Configuration Settings"). */
 export const patroniServerFiles: NonNullable<Finding['serverFiles']> = async ({ env, file }, read) => {
   const at = (section: string, name: string) =>
     env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
@@ -46,7 +46,7 @@ export const patroniServerFiles: NonNullable<Finding['serverFiles']> = async ({ 
     env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ?? textAt(file, 'postgresql', 'authentication', 'superuser', name);
   const dataFolder = at('postgresql', 'data_dir');
   const running = await readSslParameters(at('postgresql', 'config_dir') ?? dataFolder, read);
-  // `bootstrap.dcs` is only how the cluster began; postgresql.conf has what Patroni applied since.
+  // `bootstrap.dcs` holds only the initial values; postgresql.conf has the ones that Patroni has applied since.
   const parameter = (name: string) =>
     textAt(file, 'postgresql', 'parameters', name) ??
     (running === null ? textAt(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name) : textAt(running, name));

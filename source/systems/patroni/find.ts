@@ -2,7 +2,7 @@ import { type MemberConfig, textAt, textsAt } from '../find/config.ts';
 import { type Finding, nobody } from '../find/finding.ts';
 import { portOf, wholeNumber } from '../find/ports.ts';
 
-/** Patroni, also in Spilo, whose names are in its configure_spilo.py. */
+/** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */
 export const patroniFinding: Finding = {
   runs: ({ program, path }) => program === 'patroni' || path === 'patroni.__main__',
   words: ['patroni', 'spilo'],
@@ -44,7 +44,7 @@ export const patroniFinding: Finding = {
     const at = (section: string, name: string) =>
       env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
     const isAsked = !['none', null].includes(at('restapi', 'verify_client'));
-    // Patroni's own client has one of its own, else the server's (patroni/request.py).
+    // Like Patroni's own client, use the `ctl` certificate if set, or else the server's (patroni/request.py).
     const section = at('ctl', 'certfile') === null ? 'restapi' : 'ctl';
     const superuser = (name: string) =>
       env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ?? textAt(file, 'postgresql', 'authentication', 'superuser', name);
@@ -90,7 +90,7 @@ export const patroniFinding: Finding = {
   },
   postgres: (config) => ({
     port: postgresPort(config),
-    tls: false, // it says itself whether it takes it
+    tls: false, // TLS is negotiated within the Postgres protocol
     credentials: superuser(config),
     database: 'postgres',
   }),

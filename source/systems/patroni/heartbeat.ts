@@ -6,7 +6,7 @@ import { isWritable, type Marker, markersOn, type WriteResult } from './markers.
 /** A marker is overwritten in place, so every value must have the same length. */
 const valueDigits = 16;
 
-/** One marker per paws-top process, `NAME:VALUE`. Each write returns the previous value, which shows whether that write survived. */
+/** Keeps one marker per process, `NAME:VALUE`. Each write returns the previous value, which reveals a lost write. */
 export const openPostgresLine: OpenBeatLine = (way, name) => {
   const client = openClient(way);
   const markers = markersOn(client);
@@ -50,13 +50,13 @@ export const openPostgresLine: OpenBeatLine = (way, name) => {
   };
 };
 
-/** pg_dump fails on a large object that its role cannot read. GRANT would fire event triggers, so it is skipped where there are any. */
+/** pg_dump fails on a large object that its role cannot read. Skips the GRANT if it would fire an event trigger. */
 async function makeReadable(client: PostgresClient, markers: readonly Marker[]): Promise<void> {
   if ((await client.query("select from pg_catalog.pg_event_trigger where evtenabled <> 'D'")).length > 0) return;
   for (const { oid } of markers) await client.query(`grant select on large object ${Number(oid)} to public`);
 }
 
-/** Version 0.1.0 wrote to a table, which stays if that process is killed. Deleting its rows would be published, so it is only dropped. */
+/** Drops the table that a killed 0.1.0 process left behind. Rows are never deleted, because deletes would be published. */
 async function sweepLegacyTable(client: PostgresClient, isLeft: Parameters<BeatLine['sweep']>[0]): Promise<void> {
   await dropLegacyTable(client, 'heartbeat', async () => {
     const rows = await client.query<{ id: string; beat: string }>('select id, beat from paws_top.heartbeat');

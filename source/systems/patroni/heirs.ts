@@ -4,14 +4,14 @@ import { claimsPrimary, type PatroniNode } from './leader.ts';
 
 type Rules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
 
-/** Patroni takes failover_priority 0 for the tag nofailover (patroni/tags.py). */
+/** Whether the member is tagged nofailover. Patroni treats failover_priority 0 the same way (patroni/tags.py). */
 export const isTagged = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
   tags.nofailover === true || Number(tags.failover_priority ?? 1) <= 0;
 
 /**
- * What a replica lacks, as Patroni counts it for a failover: what it has received or replayed, whichever is more (patroni/ha.py,
- * is_lagging). Of a leader that is gone Patroni itself lists that; two members never answer at one moment, so the leader's own
- * count holds where that is less.
+ * Returns a replica's lag as Patroni measures it for failover: from the received or replayed position, whichever is
+ * later (patroni/ha.py, is_lagging). Uses the reported lag if that is lower or the leader is gone, because two members
+ * are never sampled at the same moment.
  */
 function lackOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader: PatroniNode | null): number {
   const newest = leader?.claim?.receivedLsn ?? null;
@@ -19,13 +19,13 @@ function lackOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader: Patron
   return Math.min(lagBytes ?? 0, newest === null || own === 0 ? Number.POSITIVE_INFINITY : newest - own);
 }
 
-/** Whether Patroni would let a replica lead, whatever the mode of replication. */
+/** Whether Patroni would promote the replica, not considering synchronous mode. */
 export const mayLead = (node: PatroniNode, row: PatroniRow, leader: PatroniNode, maximumLagBytes: number): boolean =>
   !isTagged(row) && lackOf(node, row, leader) <= maximumLagBytes;
 
 /**
- * Why nobody follows a leader that is gone, though replicas answer, and what a person can do: a sentence's end; null: somebody
- * may. In synchronous mode only the last leader or its sync standby takes over (patroni/ha.py, is_healthiest_node).
+ * Explains why no responsive replica can replace a lost leader, and what to do, as a sentence fragment; null if one
+ * can. In synchronous mode only the last leader or its sync standby is eligible (patroni/ha.py, is_healthiest_node).
  */
 export function withoutHeir(
   nodes: readonly PatroniNode[],

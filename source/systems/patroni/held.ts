@@ -5,8 +5,9 @@ type Held = NonNullable<PostgresClaim['held']>;
 export type HeldUp = { readonly text: string; readonly mend?: string };
 
 /**
- * What holds a database's clients up, or will, though it accepts writes; each text ends a sentence that begins with the member.
- * `others`: slots that are no member's, whose absence is told by itself. `containers`: their names by address.
+ * Lists the problems that block, or will block, clients of a writable database. Each text follows the member's name in
+ * a sentence. `others` names the slots that belong to no member (a missing member is reported separately). `containers`
+ * maps addresses to container names.
  */
 export function heldUp(
   { held, connections, maxConnections, slots = [], partlyRestored }: PostgresClaim,
@@ -70,6 +71,6 @@ const ending = (by: Holder | null): string =>
     ? 'See who waits for whom: select pid, pg_blocking_pids(pid), query from pg_stat_activity'
     : `Have its client end the transaction, or end the session: select pg_terminate_backend(${by.pid})`;
 
-/** States of pg_stat_activity as they read in a sentence. */
+/** Rewords a pg_stat_activity state for use in a sentence. */
 const doing = (state: string): string =>
   state === 'active' ? 'busy' : state.startsWith('idle in transaction') ? 'idle in its transaction' : plain(state);

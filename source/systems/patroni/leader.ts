@@ -7,7 +7,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 
 type Row = NonNullable<Snapshot['patroni']>[number];
 
-/** A Patroni member with its Postgres as the rules see them. */
+/** A Patroni member and its Postgres, in the form that the health rules use. */
 export type PatroniNode = Present<Row> & {
   readonly database: { readonly presence: Presence; readonly claim: PostgresClaim | null };
 };
@@ -21,7 +21,7 @@ export function seePatroni(snapshot: Snapshot): readonly PatroniNode[] {
   });
 }
 
-/** The member that Patroni calls `name`: by what it calls itself, else by name or address. */
+/** Finds the member that Patroni calls `name`: by its self-reported name, or else by member name or address. */
 export function nodeCalled(
   nodes: readonly PatroniNode[],
   name: string | null,
@@ -31,22 +31,22 @@ export function nodeCalled(
   return own ?? memberAt(nodes, name) ?? memberAt(nodes, host);
 }
 
-/** Whether a member says that it is primary: `primary` since Patroni 4, `master` before. */
+/** Whether a member reports the primary role, called `primary` since Patroni 4 and `master` before. */
 export const claimsPrimary = (claim: PatroniClaim | null): boolean =>
   claim?.role === 'primary' || claim?.role === 'master';
 
 const leads = (role: string): boolean => role === 'leader' || role === 'standby_leader';
 
-/** Who holds the leader key. `told`: whoever answers knows that, or knows that nobody does. */
+/** The state of the leader key. `told` is true if the responsive members know its holder, or know that it has none. */
 export type Lock = {
   readonly told: boolean;
-  /** `node` is null for a holder that is no member here. */
+  /** `node` is null if the holder is not one of the monitored members. */
   readonly holder: { readonly name: string; readonly node: PatroniNode | null } | null;
 };
 
 /**
- * Who holds the leader key, as most of those who answer see it. Each member's view of the cluster is a cache, so an
- * isolated one may be wrong; with equal votes it is whoever says of itself that it is primary, on the highest timeline.
+ * Determines the holder of the leader key by majority of the responsive members, because an isolated member's cached
+ * view may be wrong. A tie goes to the member that reports itself as primary on the highest timeline.
  */
 export function leaderOf(nodes: readonly PatroniNode[]): Lock {
   const votesOf = (some: readonly PatroniNode[]) =>
@@ -64,13 +64,13 @@ export function leaderOf(nodes: readonly PatroniNode[]): Lock {
   return { told: true, holder: { name: best, node: nodes.find((node) => node.name === best) ?? null } };
 }
 
-/** Those whose word counts: who answers now, else who did a moment ago. */
+/** Returns the members whose reports count: those that answer now or, if none does, those that answered recently. */
 export function voicesOf(nodes: readonly PatroniNode[]): readonly PatroniNode[] {
   const current = nodes.filter((node) => node.presence === 'current');
   return current.length > 0 ? current : nodes.filter((node) => node.claim !== null);
 }
 
-/** The holder that a member sees, or null: nobody. It abstains (undefined) while its view of the cluster is missing. */
+/** Returns the holder according to one member: null for no holder, undefined if the member has no view of the cluster. */
 function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null | undefined {
   const { claim } = node;
   if (claim === null) return undefined;
@@ -80,12 +80,12 @@ function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null
   return row === undefined ? null : (nodeCalled(nodes, row.name, row.host)?.name ?? row.name);
 }
 
-/** Out, or saying itself that it is none: where all are so, nothing can be written, whoever holds the key. */
+/** Whether the member is down or reports a non-primary role. If all do, writes fail regardless of the leader key. */
 const isNoPrimary = (node: PatroniNode): boolean =>
   isOut(node) ||
   (node.presence === 'current' && !claimsPrimary(node.claim) && node.database.claim?.inRecovery !== false);
 
-/** In failsafe mode the primary stays while the DCS is away (Patroni docs, dcs_failsafe_mode.rst). */
+/** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
 function failsafePrimary(voices: readonly PatroniNode[]) {
   const node = voices.find((voice) => voice.claim?.failsafe === true && claimsPrimary(voice.claim)) ?? null;
   return node === null ? null : { name: node.name, node };
@@ -96,7 +96,7 @@ function firstPrimary(voices: readonly PatroniNode[], tied: readonly (string | n
   return primaries.toSorted((a, b) => (b.claim?.timeline ?? 0) - (a.claim?.timeline ?? 0))[0]?.name ?? null;
 }
 
-/** A member's role and figures in the freshest view of the cluster: the leader's own, else that of whoever answers. */
+/** Returns each member's row in the freshest cluster view: the leader's, or else that of any responsive member. */
 export function clusterRows(
   nodes: readonly PatroniNode[],
   leader: PatroniNode | null,
@@ -107,12 +107,12 @@ export function clusterRows(
   return new Map((view?.members ?? []).map((row) => [nodeCalled(nodes, row.name, row.host)?.name ?? row.name, row]));
 }
 
-/** Why a leader does not accept writes, or whether that is unknown. `text` ends a sentence that begins with its name. */
+/** Whether a leader accepts writes (`value` is null if unknown). `text` is the reason, worded to follow its name. */
 export type Writable = {
   readonly value: boolean | null;
   readonly level: 'down' | 'degraded' | null;
   readonly text: string | null;
-  /** What helps, where that is known. */
+  /** The remedy, if one is known. */
   readonly mend?: string;
 };
 
@@ -120,16 +120,13 @@ const writable: Writable = { value: true, level: null, text: null };
 const not = (text: string | null): Writable => ({ value: false, level: 'down', text });
 const unsure = (text: string | null): Writable => ({ value: null, level: text === null ? null : 'degraded', text });
 
-/** So long a commit waits for a standby that copies much at once; longer, and no client gets a write through. */
+/** A commit can wait this long for a standby that is catching up. A longer wait means that writes are blocked. */
 const hangsMs = 10_000;
 
-/** A sync standby that has gone is replaced in Patroni's next loop; `loop_wait` is 10 s unless configured. */
+/** Patroni replaces a lost sync standby in its next cycle; `loop_wait` defaults to 10 s. */
 const replacedWithin = 10_000;
 
-/**
- * Whether the holder of the leader key accepts writes: it runs, is not in recovery, is not read-only, and commits do not
- * wait for a standby that is not there.
- */
+/** The leader accepts writes if it is running, not in recovery, not read-only, and not waiting for a missing standby. */
 export function writability(leader: PatroniNode, nodes: readonly PatroniNode[]): Writable {
   if (leader.presence === 'gone') return not(null);
   const claim = leader.database.claim;
@@ -157,8 +154,9 @@ export function writability(leader: PatroniNode, nodes: readonly PatroniNode[]):
 }
 
 /**
- * A commit waits for as many sync standbys as the live `synchronous_standby_names` wants, unless `synchronous_commit`
- * is off or local. Without strict mode Patroni empties the setting when no standby is left (replication_modes.rst).
+ * A commit waits for as many sync standbys as the live `synchronous_standby_names` requires, unless
+ * `synchronous_commit` is off or local. Without strict mode, Patroni clears the setting when no standby is left
+ * (replication_modes.rst).
  */
 function waiting(name: string, claim: PostgresClaim, nodes: readonly PatroniNode[]): Writable {
   const wanted = parseSyncNames(claim.synchronousStandbyNames);
@@ -166,7 +164,7 @@ function waiting(name: string, claim: PostgresClaim, nodes: readonly PatroniNode
     (stream) =>
       stream.state === 'streaming' &&
       (stream.syncState === 'sync' || stream.syncState === 'quorum') &&
-      // One that is frozen is listed for another minute (wal_sender_timeout), and confirms nothing: then commits wait.
+      // A frozen standby stays listed for another minute (wal_sender_timeout) but confirms nothing, so commits wait.
       (claim.waitingForSync === 0 || nodeCalled(nodes, stream.name, stream.address)?.presence !== 'gone'),
   );
   const waits = claim.waitingForSync;

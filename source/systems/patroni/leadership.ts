@@ -8,7 +8,7 @@ import { patroniSettings } from './drills/settings.ts';
 import { isTagged } from './heirs.ts';
 import { isSync } from './rows.ts';
 
-/** Replicas that stream and may lead, but for those that go `without`. */
+/** Returns the streaming replicas that may be promoted, except those named in `without`. */
 const able = ({ report: { patroni } }: Seen, without: readonly string[]): readonly PatroniRow[] =>
   (patroni?.members ?? []).filter(
     (row) =>
@@ -21,13 +21,13 @@ const able = ({ report: { patroni } }: Seen, without: readonly string[]): readon
 
 export const patroniLeadership: Leadership = {
   leader: ({ patroni }) => patroni?.leader ?? null,
-  /** Those that confirm commits; where replication is asynchronous, all. */
+  /** The failover candidates are the sync standbys or, with asynchronous replication, all eligible replicas. */
   heirs(seen, without) {
     const rows = able(seen, without);
     const heirs = seen.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSync(role));
     return heirs.map(({ name }) => name);
   },
-  /** When the sync standby is away for a moment, Patroni names another that streams, and stays with that. */
+  /** If the sync standby is briefly down, Patroni picks another streaming replica and keeps it. */
   nextHeir: (seen, without) => able(seen, without).find(({ role }) => role === 'replica')?.name,
   confirms: (name, { patroni }) => isSync(patroni?.members.find((row) => row.name === name)?.role),
   stops(leader, { away, heir }, seen) {
@@ -49,7 +49,7 @@ export const patroniLeadership: Leadership = {
   },
 };
 
-/** What clients notice while replicas are away. */
+/** Describes the impact on clients while these replicas are down. */
 export function spares(names: readonly string[], away: Away, seen: Seen): string {
   const { report } = seen;
   if (!names.some((name) => patroniLeadership.confirms?.(name, report))) {
@@ -61,8 +61,8 @@ export function spares(names: readonly string[], away: Away, seen: Seen): string
 }
 
 /**
- * The leader's Postgres serves all replicas that answer, and has commits confirmed where it had. Its own word, since
- * Patroni notices a lost stream a round later.
+ * Whether the leader streams to all responsive replicas and has a sync standby if it had one before. Uses the leader's
+ * Postgres as the source, because Patroni notices a lost stream one cycle later.
  */
 export function streamsAsBefore(before: Seen, { snapshot, report }: Seen, since: number): boolean {
   const leader = snapshot.patroni?.find(({ name }) => name === report.patroni?.leader);

@@ -20,13 +20,13 @@ import { isSync } from './rows.ts';
 
 export const patroniLeaving: Leaving = {
   settings: readSyncSettings,
-  /** It has more sync standbys than it is set to: whom it lets go of in its next round is not known. */
+  /** True while there are more sync standbys than configured, because it is unknown which one Patroni drops next. */
   settling({ report: { patroni } }, settings) {
     if (patroni?.syncMode !== 'on') return false;
     const wanted = Number(settings[syncNodeCount] ?? 1);
     return patroni.members.filter(({ role }) => role === 'sync_standby').length > wanted;
   },
-  /** In strict synchronous mode a member that is left alone has nobody to confirm its commits. */
+  /** In strict synchronous mode, a single remaining member has no standby to confirm its commits. */
   obstacle({ seen, stays, settings }) {
     const { syncMode = 'off', members = [] } = seen.report.patroni ?? {};
     const [only, ...more] = members.filter(({ name }) => stays(name));
@@ -35,7 +35,7 @@ export const patroniLeaving: Leaving = {
     return `${only.name} alone would take no writes, since Patroni has synchronous_mode_strict: take that setting out first`;
   },
   move,
-  /** A stopped standby is waited for until Patroni's next round. */
+  /** Commits wait for a stopped sync standby until Patroni's next cycle. */
   effects(seen, sizes) {
     const { syncMode = 'off' } = seen?.report.patroni ?? {};
     return [
@@ -50,9 +50,9 @@ export const patroniLeaving: Leaving = {
 type Heir = {
   readonly from: string;
   readonly to: string;
-  /** In synchronous mode: with so many that confirm commits `to` is one of them; null: it is switched off. */
+  /** The `synchronous_node_count` that makes `to` a sync standby; null if synchronous mode is off. */
   readonly standbys: number | null;
-  /** In synchronous mode: commits wait for `to` already, and only then may it be switched over to. */
+  /** Whether `to` can be switched over to already. In synchronous mode, it must be a sync standby first. */
   readonly confirms: boolean;
 };
 
@@ -78,7 +78,7 @@ function move({ seen: { report }, stays }: Parting): Move | string | null {
     effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, connections to ${leader} end`,
     steps: (settings) => stepsOf(heir, settings[syncNodeCount] ?? null),
     begin: (access) => begin(heir, access),
-    // Else half of a rewound data folder would be left behind.
+    // Wait until the old leader streams again. Stopping it earlier could leave a half-rewound data directory.
     follows: (now) => now.report.patroni?.members.find(({ name }) => name === leader)?.state === 'streaming',
   };
 }
@@ -113,7 +113,7 @@ function stepsOf({ from, to, standbys, confirms }: Heir, before: unknown): Retur
   ];
 }
 
-/** Some rounds of Patroni, in which it makes up its mind about who is synchronous. */
+/** Allows several Patroni cycles for the choice of sync standbys to stabilise. */
 const syncPatienceMs = 20_000;
 const lookAgainMs = 500;
 
@@ -141,7 +141,7 @@ async function takeOver(heir: Heir, access: readonly Access[], moving: MoveMeans
     } catch (error) {
       const isSyncOnly = standbys !== null && error instanceof StackError && /sync_standby/.test(error.message);
       if (!isSyncOnly || performance.now() > patience) throw error;
-      // Patroni has chosen another since it was looked at, as it does when a change before this one was just put back.
+      // Patroni has since picked another sync standby, as it does right after an earlier change was undone.
       say(`commits do not wait for ${to} any more`);
       await sleep(lookAgainMs, undefined, { signal });
     }

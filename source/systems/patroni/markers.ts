@@ -15,7 +15,7 @@ export type MarkerKind = 'heartbeat' | 'ledger';
 export type Marker = { readonly oid: string; readonly text: string };
 export type WriteResult = Answer & { readonly isForbidden?: true; readonly previous?: string | null };
 
-/** Markers get OIDs in a range, so that the OID index finds them among any number of the user's large objects. */
+/** Markers use fixed OID ranges, so that the OID index finds them quickly among the user's large objects. */
 const ranges: Readonly<Record<MarkerKind, { readonly first: number; readonly size: number }>> = {
   heartbeat: { first: 0xf0_00_00_00, size: 2 ** 16 },
   ledger: { first: 0xf1_00_00_00, size: 2 ** 24 },
@@ -24,13 +24,13 @@ const maxMarkerBytes = 1_000;
 /** `lo_unlink` locks each object until the commit; the default `max_locks_per_transaction` is 64. */
 export const maxMarkersPerDelete = 50;
 
-/** Large object functions do not check this themselves before PostgreSQL 16, so every write statement does. */
+/** Before PostgreSQL 16, large object functions do not check for read-only mode, so every write statement checks it. */
 const isWritableSql = "(not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off')";
 const writableQuery = { name: 'writable', text: `select ${isWritableSql} as writable` };
 
 const contentOf = (kind: MarkerKind, text: string): string => `paws-top:${kind}:${text}`;
 
-/** Rows of `oid` and `text` for the markers whose content starts with $1. The user's own objects in the range never match. */
+/** Selects `oid` and `text` of the markers whose content starts with $1. The user's own objects never match. */
 function selectSql(kind: MarkerKind): string {
   const { first, size } = ranges[kind];
   return `select oid, substr(content, ${contentOf(kind, '').length + 1}) as text from (
@@ -64,7 +64,7 @@ export async function isWritable(client: PostgresClient): Promise<boolean> {
   return row?.writable === true;
 }
 
-/** Marker operations on one connection, one at a time. Marker texts are printable ASCII without backslashes. */
+/** Marker operations on one connection, to be run one at a time. Marker texts are printable ASCII without backslashes. */
 export function markersOn(client: PostgresClient) {
   let warning: string | null = null;
   client.onWarning((text) => {
@@ -77,7 +77,7 @@ export function markersOn(client: PostgresClient) {
     warning = null;
     try {
       const [row] = await client.query<Row>({ name, text }, values);
-      // After "canceling wait for synchronous replication" the commit succeeds although no standby has it.
+      // After "canceling wait for synchronous replication", the commit succeeds although no standby has it.
       if (warning !== null) return { outcome: 'indeterminate', why: warning };
       if (row?.written === true) return { outcome: 'acked', previous: row.previous ?? null };
       if (row?.writable === false) return { outcome: 'failed', why: 'the server is read-only', readOnly: true };

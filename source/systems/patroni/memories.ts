@@ -3,10 +3,10 @@ import { plain } from '../../base/format.ts';
 import type { PatroniSwitch } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
-/** What Patroni says of nearly every change of the timeline, and what nobody asks about. */
+/** The uninformative reason that Patroni records for nearly every timeline change. */
 const usualReason = 'no recovery target specified';
 
-/** Patroni's history, as the member tells it who knows most of it. */
+/** Converts Patroni's timeline history into past events, using the member with the most recent history. */
 export function patroniMemories({ patroni }: Snapshot): Told[] {
   const histories = (patroni ?? []).flatMap(({ reading }) => {
     const claim = reading.status === 'ok' || reading.status === 'stale' ? reading.value : null;

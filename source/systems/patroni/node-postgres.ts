@@ -8,11 +8,11 @@ type Settings = {
 };
 
 /**
- * JavaScript that follows the leader with node-postgres, which takes one host and has no `target_session_attrs`
- * (pg-connection-string parses with the WHATWG URL class, and that rejects a list of hosts).
+ * Generates JavaScript that follows the leader with node-postgres, which accepts one host and has no
+ * `target_session_attrs` (pg-connection-string uses the WHATWG URL class, which rejects a list of hosts).
  *
- * It tests every connection that it hands out, because a demoted leader accepts connections and refuses writes. Without
- * `error` listeners on the pool and on each client, a broken connection ends the process (node-postgres.com/apis/pool).
+ * The snippet tests every connection, because a demoted leader accepts connections but refuses writes. Without `error`
+ * listeners on the pool and on each client, a broken connection crashes the process (node-postgres.com/apis/pool).
  */
 export const nodePostgresSnippet = ({ places, options, timeoutMs }: Settings): string => `\
 // Import pg, then call connect() in place of pool.connect(), and release the client as usual.

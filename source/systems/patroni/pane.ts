@@ -59,13 +59,13 @@ function factsOf(patroni: PatroniReport): Span[] {
   ].filter((fact) => fact !== null);
 }
 
-/** Since when, where it is known by our own writes. */
+/** Formats "not writable", with the duration if the heartbeat writes have measured it. */
 export const notWritable = (ms: number | undefined): string =>
   `not writable${ms === undefined ? '' : ` for ${elapsed(ms)}`}`;
 
 const leads = (row: PatroniRow): boolean => row.role === 'leader' || row.role === 'standby_leader';
 
-/** What is unusual about a member, in few words. */
+/** Summarises anything unusual about a member: a pending restart, Postgres errors and tags. */
 function notesOf(row: PatroniRow): string {
   const tags = Object.entries(row.tags).filter(([, value]) => value === true || typeof value === 'string');
   return [
@@ -104,7 +104,7 @@ const columnsFor = (history: History, members: readonly PatroniRow[]): readonly 
     id: 'notes',
     title: 'NOTES',
     kind: 'identity',
-    // A restart that is waited for comes before what is usual.
+    // While a restart is pending, this column takes priority over the state column.
     ...(members.some((row) => row.pendingRestart) ? { width: 15, keep: 66 } : { width: 8, keep: 15 }),
     grows: { by: 'room', max: 40 },
     cell: (row) => span(clean(notesOf(row)), 'strong'),

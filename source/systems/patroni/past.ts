@@ -23,19 +23,19 @@ export const patroniNeeded: Needs = {
   },
 };
 
-/** What Patroni left in etcd. */
+/** The cluster state that Patroni left in etcd. */
 type PatroniPast = {
-  /** Whom `/sync` lets lead: first the leader, then those that have everything the leader has acknowledged. */
+  /** The members that `/sync` allows to lead: the leader first, then the standbys that have all acknowledged writes. */
   readonly sync: readonly string[];
-  /** Quorum commit: one standby alone can't know that it has everything. */
+  /** Whether quorum commit was used, in which case no single standby is known to have all writes. */
   readonly quorum: boolean;
-  /** Who led last by the leader key or the history; null: not known. */
+  /** The last leader according to the leader key or the history; null if unknown. */
   readonly leader: string | null;
 };
 
 /**
- * Patroni promotes only whom `/sync` names (patroni/ha.py, is_healthiest_node): with nobody of them it waits for ever.
- * Where replication was asynchronous, whoever led last is the one that has everything.
+ * Determines which other members must start so that Patroni can elect a leader. It promotes only members named in
+ * `/sync` (patroni/ha.py, is_healthiest_node). With asynchronous replication, only the last leader has all writes.
  */
 export function patroniNeeds(past: PatroniPast, roster: readonly Rostered[]): Needed {
   const members = roster.filter(({ role }) => role === 'patroni');
@@ -44,7 +44,7 @@ export function patroniNeeds(past: PatroniPast, roster: readonly Rostered[]): Ne
   const able = known.filter(({ hasData }) => hasData);
   const absent = members.filter(({ stays, hasData }) => !stays && hasData);
   if (known.length === 0) {
-    // A cluster without synchronous mode that never changed its leader, or names that the compose file does not tell.
+    // Either an asynchronous cluster never changed its leader, or the names do not appear in the compose file.
     if (absent.length === 0) return nobodyElse;
     return { services: servicesOf(absent), why: 'who led Patroni last is not known' };
   }
@@ -60,15 +60,15 @@ export function patroniNeeds(past: PatroniPast, roster: readonly Rostered[]): Ne
     return needed.length === 0 ? nobodyElse : { services: servicesOf(needed), why: `Patroni counts on ${list(named)}` };
   }
   if (able.some(({ stays }) => stays)) return nobodyElse;
-  // One has everything by itself; a second would become its standby, and be in the way of who stays.
+  // One member is enough. A second would become its sync standby and displace the members that stay.
   return { services: servicesOf(able.slice(0, 1)), why: `Patroni lets only ${list(named)} lead` };
 }
 
 const callDeadlineMs = 1_000;
 
 /**
- * Reads what Patroni left in etcd, as soon as a majority of etcd answers. null: there is nothing, or nobody tells in time.
- * `scope`: null where the compose file does not say; then the only one that there is.
+ * Reads Patroni's stored state as soon as etcd has a quorum. Returns null if there is none or on timeout. If `scope` is
+ * null (the compose file does not set it), etcd must hold exactly one cluster.
  */
 async function readPatroniPast(
   access: readonly Access[],
@@ -81,7 +81,7 @@ async function readPatroniPast(
   const ask = async (): Promise<{ readonly past: PatroniPast | null } | null> => {
     signal?.throwIfAborted();
     const answers = gateways.map(async (gateway) => ({ past: await pastFrom(gateway, scope) }));
-    // An etcd without a majority refuses; so does one that is just starting.
+    // An etcd member refuses the request if it has no quorum or is still starting.
     return Promise.any(answers).catch(() => null);
   };
   try {
@@ -94,7 +94,7 @@ async function readPatroniPast(
   }
 }
 
-/** Keys and what they hold: patroni/dcs/__init__.py. */
+/** The keys and their formats are defined in patroni/dcs/__init__.py. */
 async function pastFrom(gateway: EtcdGateway, scope: string | null): Promise<PatroniPast | null> {
   const range = async (request: object) => {
     const { kvs } = await gateway.call('/v3/kv/range', request, callDeadlineMs);
@@ -113,7 +113,7 @@ async function pastFrom(gateway: EtcdGateway, scope: string | null): Promise<Pat
   return parsePatroniPast({ sync, leader, history });
 }
 
-/** From the values of the keys; '' for one that is not there. */
+/** Parses the values of the keys. A missing key is passed as ''. */
 export function parsePatroniPast(keys: Readonly<Record<'sync' | 'leader' | 'history', string>>): PatroniPast {
   const sync = fieldsOf(parsed(keys.sync));
   const leader = textOrNull(sync.leader);
@@ -130,6 +130,6 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return null; // not there, or not Patroni's
+    return null; // the key is missing or was not written by Patroni
   }
 }

@@ -17,7 +17,7 @@ type Patroni = {
   examined: PatroniFacts;
 };
 
-/** Patroni, and the PostgreSQL that is asked beside it. */
+/** The system definition for Patroni and the PostgreSQL servers that it manages. */
 export const patroni: System<Patroni> = {
   title: 'Patroni',
   short: 'pg',
@@ -42,7 +42,7 @@ export const patroni: System<Patroni> = {
   hasMoved: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
   keep: async (tell, attend) => (await import('./ask/keep-patroni-keys.ts')).keepPatroniKeys(tell, attend),
   clock: async (ways, tell) => (await import('./ask/watch-leader-key.ts')).watchLeaderKey(ways, tell),
-  // Each has a copy of the keys in etcd (patroni/dcs/etcd3.py, KVCache).
+  // Each member caches the etcd keys, so its reports can lag (patroni/dcs/etcd3.py, KVCache).
   belated: { ms: 2_000 },
   writes: {
     role: 'writable primary',
@@ -59,7 +59,7 @@ export const patroni: System<Patroni> = {
     crash: {
       does: (who) => `Kills the postgres process inside ${who}; the container goes on.`,
       dated: 'engine',
-      undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // it may end with it
+      undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // the container may exit with Postgres
       run: async (target, { engine }) => ({
         at: await (await import('./drills/crash.ts')).crashPostgres(engine.control, target),
       }),

@@ -4,7 +4,7 @@ import type { PatroniRow } from '../../stack/report.ts';
 import { isBefore } from '../kit/version.ts';
 import { type ClusterRow, nodeCalled, type PatroniNode } from './leader.ts';
 
-/** A member's row: what it says, with what the cluster and its leader say of it. */
+/** Builds a member's report row from its own status, the cluster view and the leader's status. */
 export function patroniRow(
   node: PatroniNode,
   leader: PatroniNode | null,
@@ -38,8 +38,8 @@ export function patroniRow(
 }
 
 /**
- * As patronictl shows it: `streaming` where the member itself only says that it runs. The cluster lists a member as it
- * last was until its key lapses, so one that is out has no state.
+ * Returns the state as patronictl shows it: `streaming` even if the member reports only `running`. A member that is
+ * down has no state, because the cluster view keeps its last one until its key expires.
  */
 function stateOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): string | null {
   if (isOut(node)) return null;
@@ -48,7 +48,7 @@ function stateOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterR
   return (node.claim?.replicationState || node.claim?.state) ?? listed?.state ?? node.reading.value?.state ?? null;
 }
 
-/** As the cluster lists it, else as it says itself; a former primary that does not answer has no known role. */
+/** Returns the role from the cluster view, or else the self-reported one. An unresponsive former primary has none. */
 function roleOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): string | null {
   if (node === leader) return node.claim?.role === 'standby_leader' ? 'standby_leader' : 'leader';
   if (node.claim?.syncStandby) return 'sync_standby';
@@ -58,7 +58,7 @@ function roleOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRo
   return node.claim === null && (role === 'primary' || role === 'master') ? null : role;
 }
 
-/** Replay lag: as the leader's Postgres counts it, else as Patroni does, else the distance of the positions. */
+/** Returns the replay lag from the leader's Postgres, or else from Patroni, or else as the difference of the LSNs. */
 function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): number | null {
   if (node === leader) return null;
   const stream = streamOf(node, leader?.database.claim?.replication ?? []);
@@ -69,11 +69,11 @@ function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow
   return from === null || to === null ? null : Math.max(0, from - to);
 }
 
-/** Whether commits wait for a member of that role. */
+/** Whether commits wait for a member with this role. */
 export const isSync = (role: string | null | undefined): boolean =>
   role === 'sync_standby' || role === 'quorum_standby';
 
-/** By its own word; before Patroni 3.0.4 that leaves it out, and then the streams tell that its leader serves. */
+/** Uses the member's own status. Before Patroni 3.0.4 that omits streaming, so the leader's streams are checked instead. */
 export function isStreaming(node: PatroniNode, leader: PatroniNode | null): boolean {
   const { claim } = node;
   if (claim === null || isDropped(node, leader)) return false;
@@ -81,12 +81,12 @@ export function isStreaming(node: PatroniNode, leader: PatroniNode | null): bool
   if (claim.state !== 'running' || claim.replicationState !== null || !isBefore(claim.version, '3.0.4')) return false;
   if (leader === null || isOut(leader)) return false;
   const streams = leader.claim?.streams ?? leader.database.claim?.replication;
-  // Who streams from another replica, or has a leader that says nothing just now, is not known to be cut off.
+  // Assume streaming for a cascading replica, or if the leader is not reporting its streams right now.
   if (streams === undefined || claim.tags.replicatefrom) return true;
   return streamOf(node, streams)?.state === 'streaming';
 }
 
-/** A standby that hangs takes itself for streaming long after its leader has ended the stream; others stream from a replica. */
+/** Whether the leader has dropped a standby's stream. A hung standby keeps reporting `streaming`. Cascading replicas are exempt. */
 export function isDropped(node: PatroniNode, leader: PatroniNode | null): boolean {
   const streams = leader?.database.claim?.replication;
   if (streams === undefined || node.database.claim?.unheardMs === undefined || node.claim?.tags.replicatefrom)
@@ -94,7 +94,7 @@ export function isDropped(node: PatroniNode, leader: PatroniNode | null): boolea
   return streamOf(node, streams) === undefined;
 }
 
-/** The stream to a member, by the name that it gives itself, else by its own or its address. */
+/** Finds a member's replication stream by its self-reported name, or else by its member name or address. */
 const streamOf = <Stream extends { readonly name: string; readonly address: string | null }>(
   node: PatroniNode,
   streams: readonly Stream[],

@@ -24,14 +24,14 @@ import {
 } from './leader.ts';
 import { isDropped, isStreaming, isSync, patroniRow } from './rows.ts';
 
-/** A replica further behind than this is worth a word, bytes. */
+/** A replica that lags by more than this is reported. */
 const farBehind = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
 const usualMaximumLag = 2 ** 20;
 
 const because = (level: Level, member: string | null, text: string) => reason('patroni', level, member, text);
 
-/** Patroni's report and the reasons for its verdict; null when the stack has none. `etcd`: the quorum of the DCS, where it is watched. */
+/** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the DCS's quorum state, if monitored. */
 export function assessPatroni(
   snapshot: Snapshot,
   etcd: QuorumState | null,
@@ -43,7 +43,7 @@ export function assessPatroni(
   const cluster = clusterRows(nodes, leader);
   const voices = voicesOf(nodes);
   const paused = voices.some((node) => node.claim?.paused === true || node.claim?.cluster?.paused === true);
-  // All members tell the same ones, and one may not have been asked for them yet.
+  // All members report the same settings, but some may not have been queried for them yet.
   const settings = [leader, ...voices].map((node) => node?.claim?.settings).find((read) => read != null) ?? null;
   const syncMode = settings?.synchronousMode ?? syncModeOf(nodes, leader, cluster);
   const members = nodes.map((node) => patroniRow(node, leader, cluster, snapshot.at));
@@ -98,7 +98,7 @@ export function assessPatroni(
   return { report: { ...report, verdict: worst(reasons) }, reasons };
 }
 
-/** What the members say of themselves, against what becomes of our own writes: those prove it either way. */
+/** Corrects the reported writability with the heartbeat writes, which prove it either way. */
 function proven(said: Writable, leader: PatroniNode, beat: Beat | undefined, at: number): Writable {
   const none = unacknowledged(beat, at);
   if (none !== null) return said.value === false ? said : { ...none, value: false };
@@ -106,9 +106,8 @@ function proven(said: Writable, leader: PatroniNode, beat: Beat | undefined, at:
 }
 
 /**
- * Sync mode is wanted and a replica streams, but none is the sync standby yet: Patroni names one in its next loops. It is
- * one when Postgres waits for it and the key `/sync` names it: after a start the key is of last time, and on the way in
- * Postgres is first (replication_modes.rst).
+ * Reports synchronous mode with a streaming replica but no sync standby yet. A standby counts once Postgres waits for
+ * it and `/sync` names it: the key is stale after a start, and Patroni updates Postgres first (replication_modes.rst).
  */
 function unprotected(
   nodes: readonly PatroniNode[],
@@ -123,7 +122,7 @@ function unprotected(
   return [because('degraded', null, 'there is no sync standby yet: what is written now stands on the leader alone')];
 }
 
-/** A member says what it is by the key as it was a round ago, and lists the cluster by the key as it is (patroni/api.py). */
+/** A member's own role reflects the key of one cycle ago, while its cluster view reflects the current key (patroni/api.py). */
 function listsItself(claim: PatroniClaim | null): boolean {
   const listed = claim?.cluster?.members.find(({ name }) => name === claim.name);
   return listed === undefined || isSync(listed.role);
@@ -131,7 +130,7 @@ function listsItself(claim: PatroniClaim | null): boolean {
 
 const spoken = (role: string | null): string | null => role?.replaceAll('_', ' ') ?? null;
 
-/** `''` may also be sync mode with no standby to be had, so without a streaming replica it tells nothing. */
+/** Infers the sync mode. An empty `synchronous_standby_names` proves asynchronous mode only if a replica is streaming. */
 function syncModeOf(
   nodes: readonly PatroniNode[],
   leader: PatroniNode | null,
@@ -206,7 +205,7 @@ function leaderReasons(
   return [state.mend === undefined ? reason : { ...reason, mend: state.mend }];
 }
 
-/** Two that say they are primary at the same time: certain when both their Postgres accept writes. */
+/** Detects split brain: several members report being primary at once. It is certain if their Postgres all accept writes. */
 function splitReasons(nodes: readonly PatroniNode[], intervalMs: number): readonly Reason[] {
   const primaries = atOnce(
     nodes.filter((node) => node.presence === 'current' && claimsPrimary(node.claim)),
@@ -237,7 +236,7 @@ function dcsReason(leader: PatroniNode, etcd: QuorumState): Reason {
   return because('degraded', leader.name, `${subject} cannot renew its lock, because etcd has no quorum: ${then}`);
 }
 
-/** A leader that is out takes the database down, until another holds the key. */
+/** Rates a leader that is down or unresponsive. The database is down until another member holds the key. */
 function outLeader(
   node: PatroniNode,
   leader: PatroniNode | null,
@@ -258,7 +257,7 @@ function outLeader(
   return { level: 'degraded' as const, ending: '; whether it accepts writes is unknown' };
 }
 
-/** What members that answer say of themselves. */
+/** Returns the problems of a responsive non-leader: broken streaming, an old timeline, lag, or an unreachable Postgres. */
 function conditionReasons(
   node: PatroniNode,
   entry: PatroniRow | undefined,
@@ -269,13 +268,13 @@ function conditionReasons(
   if (claim === null || entry === undefined || node === leader) return [];
   const subject = named(node.name, spoken(entry.role));
   const say = (text: string) => [because('degraded', node.name, `${subject} ${text}`)];
-  // Without a leader there is nothing to stream from, and that has been said.
+  // Without a leader there is no source to stream from, and that is already reported.
   const follows = leader !== null && !isOut(leader) && !claimsPrimary(claim);
   if (follows && isDropped(node, leader)) {
     const unheard = elapsed(node.database.claim?.unheardMs ?? 0);
     return say(`is not streaming: ${leader.name} does not list it, and it has heard nothing for ${unheard}`);
   }
-  // Tag nostream: it follows by the archive, as it was told to.
+  // A member tagged nostream deliberately replicates from the WAL archive.
   if (follows && claim.tags.nostream !== true && !isStreaming(node, leader))
     return say(`is not streaming: its state is ${entry.state ?? claim.state}`);
   if (follows && timeline !== null && claim.timeline !== null && claim.timeline < timeline) {

@@ -19,7 +19,7 @@ import {
 } from './pause.ts';
 import type { PgbouncerRow } from './rules.ts';
 
-/** PAUSE answers only when the open transactions have ended. */
+/** PAUSE returns only after the open transactions have ended. */
 const pauseTimeoutMs = 30_000;
 
 const rowOf = ({ member }: Pick<Target, 'member'>, { report }: Seen): PgbouncerRow | undefined =>
@@ -61,7 +61,7 @@ async function pause(running: Running): Promise<string> {
   return `${name} is paused: its clients wait`;
 }
 
-/** Needs neither the journal nor its lock, so that nothing stands in the way of ending a pause. */
+/** Uses neither the journal nor its lock, so that nothing can block ending a pause. */
 async function resumeAll(running: Running): Promise<string> {
   const name = nameOf(running.targets);
   const access = await wayTo(running.means, 'pgbouncer', name);

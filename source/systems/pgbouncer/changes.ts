@@ -2,7 +2,7 @@ import type { Difference } from '../../stack/differences.ts';
 import { pairs, tell } from '../kit/changes.ts';
 import type { PgbouncerReport } from './rules.ts';
 
-/** Paused, and resumed. */
+/** Reports the members that were paused or resumed between two reports. */
 export const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly Difference[] =>
   pairs(old.members, now.members).flatMap(({ was, is }) => {
     if (was.paused === null || is.paused === null || was.paused === is.paused) return [];

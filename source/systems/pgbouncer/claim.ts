@@ -4,10 +4,10 @@ export type PgbouncerPool = {
   readonly database: string;
   readonly user: string;
   readonly clients: number;
-  /** Clients that have asked and have no connection yet, and for how long the first. */
+  /** The number of clients waiting for a server connection, and the longest wait. */
   readonly waiting: number;
   readonly waitedMs: number;
-  /** Connections to the database, used or not. */
+  /** Connections to the database, active or idle. */
   readonly servers: number;
   /** In session mode, the clients that keep a server connection until they disconnect. Absent in other modes. */
   readonly sessionClients?: number;
@@ -15,39 +15,39 @@ export type PgbouncerPool = {
 
 export type PgbouncerDatabase = {
   readonly name: string;
-  /** As configured: a name, an address, several, or a folder; null: its own machine's socket. */
+  /** As configured: a host name, an address, a list of them, or a socket directory. null means the local Unix socket. */
   readonly host: string | null;
   readonly paused: boolean;
   readonly disabled: boolean;
   readonly poolSize: number;
 };
 
-/** `server_connect_timeout` and `server_login_retry`: how long a pool waits after an attempt that hangs, and one that fails. */
+/** `server_connect_timeout` and `server_login_retry`: how long a pool waits after a hung and a failed connection attempt. */
 export type ReconnectSettings = { readonly connectTimeoutMs: number; readonly loginRetryMs: number };
 
 export type PgbouncerClaim = {
-  /** It reports a global pause or suspension. */
+  /** Whether PgBouncer reports a global pause or suspension. */
   readonly paused: boolean;
-  /** This version does not report a global pause, so `paused` proves nothing. */
+  /** Set if this version does not report a global pause, so `paused` is unreliable. */
   readonly isGlobalPauseUnknown?: true;
   /** Absent in older recordings. */
   readonly reconnect?: ReconnectSettings;
   readonly databases: readonly PgbouncerDatabase[];
   readonly pools: readonly PgbouncerPool[];
-  /** How many connections go where, by address and port. */
+  /** The number of server connections, keyed by `address:port`. */
   readonly open: Readonly<Record<string, number>>;
 };
 
-/** Its console is a database of its own; what is in there is nobody's data. */
+/** The admin console is a virtual database that holds no user data. */
 export const consoleDatabase = 'pgbouncer';
 
 export type Answers = Readonly<Record<'databases' | 'pools' | 'servers', readonly Fields[]>> & {
-  /** null: this version has no SHOW STATE. */
+  /** null if this version has no SHOW STATE. */
   readonly state: readonly Fields[] | null;
   readonly config?: readonly Fields[];
 };
 
-/** What `SHOW` answers, by column names, of which versions have more or fewer (pgbouncer.org/usage.html, "Show commands"). */
+/** Parses SHOW results by column name, because the columns vary by version (pgbouncer.org/usage.html, "Show commands"). */
 export function parsePgbouncer({ databases, pools, servers, state, config = [] }: Answers): PgbouncerClaim {
   const ours = (row: Fields) => row.database !== consoleDatabase;
   const open = servers.filter((row) => ours(row) && textOf(row.addr) !== '');

@@ -18,11 +18,11 @@ export const clients: Clients = {
   },
 };
 
-/** To the second, in a zone that only it knows. */
+/** PgBouncer prints times to the second in its own time zone, so only differences between them are meaningful. */
 const timeOf = (value: unknown): number => Date.parse(`${textOf(value).slice(0, 19).replace(' ', 'T')}Z`) || 0;
 
 function sessionsOf(rows: readonly Fields[]): readonly Session[] {
-  // Our own question is among the requests, so the latest is now by its clock.
+  // The rows include this query itself, so the latest request time is the current time on PgBouncer's clock.
   const now = rows.reduce((latest, row) => Math.max(latest, timeOf(row.request_time)), 0);
   return rows
     .filter((row) => row.database !== consoleDatabase && row.application_name !== 'paws-top')
@@ -35,7 +35,7 @@ function sessionsOf(rows: readonly Fields[]): readonly Session[] {
         application: textOf(row.application_name),
         address: row.addr === 'unix' ? null : textOf(row.addr),
         port: numberOf(row.port),
-        // It calls all active who do not wait; one that does something is linked to a server.
+        // PgBouncer calls every non-waiting client active. Only a client linked to a server is running a query.
         state: waits || textOf(row.link) !== '' ? 'active' : 'idle',
         sinceMs: now - timeOf(row.request_time),
         ageMs: Math.max(0, now - timeOf(row.connect_time) - 1_000),

@@ -4,20 +4,20 @@ import { expandIncludes } from '../find/includes.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** Beside the settings of [pgbouncer]. */
+/** The parsed configuration, in addition to the settings of the [pgbouncer] section. */
 export type PgbouncerFile = {
-  /** The names in [databases], with `*` if it has one. */
+  /** The names in [databases], including `*` if present. */
   readonly databases: readonly string[];
-  /** The passwords or hashes of auth_file. */
+  /** The passwords or hashes from auth_file, by user name. */
   readonly users: Texts;
 };
 
-/** The settings of the first of these files that exists; null if none does. */
+/** Loads the first of these files that exists. Returns null if none does. */
 export async function loadConfiguration(paths: readonly string[], read: ReadFile) {
   for (const path of paths) {
     const text = await read(path);
     if (text === null) continue;
-    // Relative paths start at PgBouncer's working directory (doc/config.md), for which the file's folder is the best guess.
+    // Paths are relative to PgBouncer's working directory (doc/config.md). Assume that is the file's directory.
     const readRelative = (name: string) => read(posix.resolve(posix.dirname(path), name));
     const { settings, databases } = parseIni(await expandIncludes(text, /^\s*%include\s+(.*\S)/, readRelative));
     const users = parseUsers((settings.auth_file && (await readRelative(settings.auth_file))) || '');
@@ -26,7 +26,7 @@ export async function loadConfiguration(paths: readonly string[], read: ReadFile
   return null;
 }
 
-/** The last value of a setting counts (pgbouncer.org/config.html). */
+/** If a setting is repeated, the last value wins (pgbouncer.org/config.html). */
 function parseIni(text: string): { readonly settings: Texts; readonly databases: readonly string[] } {
   const settings: Record<string, string> = {};
   const databases: string[] = [];
@@ -42,7 +42,7 @@ function parseIni(text: string): { readonly settings: Texts; readonly databases:
   return { settings, databases };
 }
 
-/** `"user" "password"`, a line each; a quote inside is doubled. */
+/** Parses auth_file: one `"user" "password"` per line, with inner quotes doubled. */
 const parseUsers = (text: string): Texts =>
   Object.fromEntries(
     [...text.matchAll(/^\s*"((?:[^"]|"")*)"\s+"((?:[^"]|"")*)"/gm)].map(([, user = '', password = '']) => [

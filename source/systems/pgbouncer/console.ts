@@ -7,7 +7,7 @@ import { type Fields, textOf } from '../kit/fields.ts';
 import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import { consoleDatabase, type PgbouncerClaim, parsePgbouncer } from './claim.ts';
 
-/** A connection to the admin console, which takes simple queries only, one at a time. */
+/** A connection to the admin console, which accepts only simple queries, one at a time. */
 export type AdminConsole = Connection & {
   run(command: string): Promise<readonly Fields[]>;
   read(): Promise<PgbouncerClaim>;
@@ -45,7 +45,7 @@ export function openConsole(access: Access, endpoint: Endpoint): AdminConsole {
   };
 }
 
-/** SHOW STATE came with 1.19; older versions log it as an error. Before 1.12, SHOW VERSION returns no row (NEWS.md). */
+/** SHOW STATE was added in 1.19; older versions log it as an error. Before 1.12, SHOW VERSION returns no row (NEWS.md). */
 function hasShowState(version: string): boolean {
   const [, major = 0, minor = 0] = /(\d+)\.(\d+)/.exec(version)?.map(Number) ?? [];
   return major > 1 || minor >= 19;
@@ -70,5 +70,5 @@ export async function withConsole<T>(
   }
 }
 
-/** The pooler's state at this moment. @throws StackError */
+/** Reads the pooler's current status. @throws StackError */
 export const readState = (access: Access): Promise<PgbouncerClaim> => withConsole(access, (admin) => admin.read());

@@ -5,10 +5,10 @@ import type { Examination } from '../system.ts';
 
 const docs = 'https://www.pgbouncer.org/config.html';
 
-/** Kept free for superusers, unless it is set otherwise (PostgreSQL, superuser_reserved_connections). */
+/** PostgreSQL's default for superuser_reserved_connections. */
 const reserved = 3;
 
-/** A switchover takes less, so a longer wait would be most of the outage. */
+/** A switchover takes less than this, so a longer reconnect delay would cause most of the downtime. */
 const maxReconnectMs = 5_000;
 
 const checks: readonly Check[] = [
@@ -24,7 +24,7 @@ const checks: readonly Check[] = [
       if (most === undefined) return [];
       return claimsOf(facts, 'pgbouncer').flatMap(({ member, claim: { databases, pools } }) => {
         const sizeOf = (database: string) => databases.find((one) => one.name === database)?.poolSize ?? 0;
-        // A pool for each user of each database.
+        // There is one pool per user and database.
         const wanted = pools.reduce((sum, { database }) => sum + sizeOf(database), 0);
         if (wanted <= most - reserved) return [];
         const text = `its ${pools.length} pools may open ${wanted} connections, and the database takes ${most}, ${reserved} of them for superusers`;
@@ -43,7 +43,7 @@ const checks: readonly Check[] = [
       if (!facts.seen?.snapshot.patroni?.length) return [];
       return claimsOf(facts, 'pgbouncer').flatMap(({ member, claim: { reconnect } }) => {
         if (reconnect === undefined) return [];
-        // A timeout of 0 is disabled (src/janitor.c, pool_server_maint).
+        // A value of 0 disables the timeout (src/janitor.c, pool_server_maint).
         const slow = Object.entries({
           server_connect_timeout: reconnect.connectTimeoutMs || Number.POSITIVE_INFINITY,
           server_login_retry: reconnect.loginRetryMs,

@@ -25,7 +25,7 @@ export const pgbouncerFinding: Finding = {
     const logins = loginsOf({ env, file });
     const listed = [file?.admin_users ?? env.ADMIN_USERS, file?.stats_users ?? env.STATS_USERS];
     const named = listed.flatMap((names) => String(names ?? '').split(',')).map((name) => name.trim());
-    // Administrators come first, since they may do more.
+    // Prefer admin users, because they have more privileges.
     const [login] = named.flatMap((name) => logins.filter(({ username }) => username === name));
     return {
       port: wholeNumber(String(file?.listen_port ?? env.LISTEN_PORT ?? env.PGBOUNCER_PORT ?? '')),

@@ -3,7 +3,7 @@ import type { Credentials } from '../../engine/types.ts';
 import type { MemberConfig } from '../find/config.ts';
 import type { PgbouncerFile } from './configuration.ts';
 
-/** The users whose clear password is known. Where auth_file holds only a hash, it is often in the environment. */
+/** Returns the users with a known plaintext password. If auth_file has only a hash, the environment often has the password. */
 export function loginsOf({ file, env }: Pick<MemberConfig, 'file' | 'env'>): readonly Credentials[] {
   const { users = {} } = (file ?? {}) as Partial<PgbouncerFile>;
   const named = environmentLogins(env);
@@ -18,7 +18,7 @@ export function loginsOf({ file, env }: Pick<MemberConfig, 'file' | 'env'>): rea
   return [...listed, ...named.filter(({ username }) => !listed.some((one) => one.username === username))];
 }
 
-/** The variables of the images edoburu/pgbouncer (entrypoint.sh, which does not decode URLs) and bitnami/pgbouncer. */
+/** Reads the variables of the edoburu/pgbouncer image (whose entrypoint.sh does not decode URLs) and of bitnami/pgbouncer. */
 function environmentLogins(
   env: MemberConfig['env'],
 ): readonly { readonly username: string; readonly password: string }[] {

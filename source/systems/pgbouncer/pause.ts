@@ -6,17 +6,17 @@ import type { SystemUndo } from '../kit/types.ts';
 import type { PgbouncerClaim } from './claim.ts';
 import { readState, withConsole } from './console.ts';
 
-/** What PAUSE and RESUME apply to: a database by its name, or null for the whole pooler. RESUME ends only the pause of its own scope. */
+/** The target of PAUSE and RESUME: a database name, or null for the whole pooler. RESUME must use the same scope as PAUSE. */
 export type Scope = string | null;
 
-/** The console reads a quoted name with doubled quotes inside (src/admin.c, cmd_normal_rx). */
+/** The console expects quotes inside a quoted name to be doubled (src/admin.c, cmd_normal_rx). */
 export const commandFor = (verb: 'PAUSE' | 'RESUME', scope: Scope): string =>
   scope === null ? verb : `${verb} "${scope.replaceAll('"', '""')}"`;
 
 export const isPaused = (claim: PgbouncerClaim, scope: Scope): boolean =>
   scope === null ? claim.paused : claim.databases.some(({ name, paused }) => name === scope && paused);
 
-/** Where a global pause would be invisible, each database is paused by name, which every version reports. */
+/** If this version cannot report a global pause, each database is paused by name, which every version reports. */
 export const scopesToPause = (claim: PgbouncerClaim): readonly Scope[] =>
   (claim.isGlobalPauseUnknown ? claim.databases.map(({ name }) => name) : [null]).filter(
     (scope) => !isPaused(claim, scope),
@@ -27,9 +27,9 @@ export const scopesToResume = (claim: PgbouncerClaim): readonly Scope[] => [
   ...claim.databases.filter(({ paused }) => paused).map(({ name }) => name),
 ];
 
-/** Why a pause cannot succeed now; null if it can. */
+/** Returns why a pause cannot succeed now, or null if it can. */
 export function pauseObstacle(claim: PgbouncerClaim): string | null {
-  // PAUSE waits until every server connection is released, which in session mode takes a disconnect (doc/usage.md).
+  // PAUSE waits until all server connections are released, which in session mode requires a disconnect (doc/usage.md).
   const pools = claim.pools.filter(({ sessionClients = 0 }) => sessionClients > 0);
   if (pools.length > 0) {
     const clients = plural(
@@ -45,7 +45,7 @@ export function pauseObstacle(claim: PgbouncerClaim): string | null {
     : 'it lists no database to pause, and PgBouncer before 1.19 does not report a global pause';
 }
 
-/** Ends the pause of one scope and confirms that. Returns whether it was paused. @throws StackError */
+/** Resumes one scope and verifies the result. Returns whether it was paused. @throws StackError */
 export async function resume(access: Access, scope: Scope): Promise<boolean> {
   const before = await readState(access);
   if (!isPaused(before, scope) && !(scope === null && before.isGlobalPauseUnknown)) return false;
@@ -53,7 +53,7 @@ export async function resume(access: Access, scope: Scope): Promise<boolean> {
     admin.run(commandFor('RESUME', scope)).then(
       () => true,
       (error: unknown) => {
-        // This answer is the only proof that versions before 1.19 give (src/admin.c, admin_cmd_resume).
+        // Before 1.19, this error is the only evidence that it was not paused (src/admin.c, admin_cmd_resume).
         if (error instanceof Error && /is not paused/.test(error.message)) return false;
         throw error;
       },

@@ -4,7 +4,7 @@ import { predictionOf, type Question, seconds, step } from '../kit/drills/predic
 import type { Prediction } from '../kit/drills/types.ts';
 import type { ReconnectSettings } from './claim.ts';
 
-/** pgbouncer.org/config.html */
+/** PgBouncer's defaults (pgbouncer.org/config.html). */
 const defaults: ReconnectSettings = { connectTimeoutMs: 15_000, loginRetryMs: 15_000 };
 
 /**

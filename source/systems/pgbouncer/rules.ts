@@ -15,7 +15,7 @@ export type PgbouncerRow = RowReading & {
   readonly clients: number | null;
   readonly waiting: number | null;
   readonly waitedMs: number | null;
-  /** Connections to databases, and to whom, as far as these are members here. */
+  /** Number of server connections. `to` lists their targets, by member name where the address belongs to a member. */
   readonly servers: number | null;
   readonly to: readonly string[];
   readonly latencyMs: number | null;
@@ -25,10 +25,10 @@ export type PgbouncerReport = { readonly verdict: Level; readonly members: reado
 
 type Node = Present<Probed<PgbouncerClaim>>;
 
-/** Less is a pool that does its work. */
+/** Shorter client waits are normal for a working pool. */
 const longWaitMs = 1_000;
 
-/** null: the stack has none. */
+/** Returns null if the stack has no PgBouncer. */
 export function assessPgbouncer(
   snapshot: Snapshot,
   below: Below,
@@ -77,8 +77,8 @@ function poolReasons(node: Node): readonly Reason[] {
 }
 
 /**
- * Connections go to members, and none to the one that leads. One beside each database, or a pool for reads, has others that
- * do, so it is all of them that count.
+ * Reports poolers that are connected to Patroni members while no pooler is connected to the leader. Poolers are judged
+ * together, because a per-node pooler or a read pool may rightly connect only to replicas.
  */
 function oldLeader(
   nodes: readonly Node[],

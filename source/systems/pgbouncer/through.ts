@@ -15,17 +15,14 @@ import { loginsOf } from './logins.ts';
 type Postgres = NonNullable<Access['postgres']>;
 
 const attemptTimeoutMs = 3_000;
-/** The search delays the drill, and each refused login is a line in the pooler's log. */
+/** The search is limited because it delays the drill, and the pooler logs every refused login. */
 const searchTimeoutMs = 15_000;
 const maxLogins = 4;
 
-/** The start time, in microseconds, tells this server from every other, even from a clone. Any user may read it. */
+/** The start time, in microseconds, identifies a server uniquely, even among clones. Any user may read it. */
 const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::text as id where not pg_is_in_recovery()';
 
-/**
- * For each pooler, a database and a login with which it leads to the primary of this cluster.
- * @throws StackError with the reasons if no pooler has one
- */
+/** Finds a database and login that reach the primary through each pooler. @throws StackError if no pooler has any */
 export async function waysThrough(proxies: readonly Asked[], direct: readonly Access[]): Promise<readonly Access[]> {
   const servers = direct.flatMap(({ postgres }) => postgres ?? []);
   const [first] = servers;
@@ -38,7 +35,7 @@ export async function waysThrough(proxies: readonly Asked[], direct: readonly Ac
   return found;
 }
 
-/** The first combination that works, or why none does. */
+/** Returns the first database and login that reach the primary, or a message explaining why none does. */
 async function findRoute(proxy: Asked, direct: Postgres, primaries: readonly string[]): Promise<Access | string> {
   const { access } = proxy;
   const { databases, logins } = await candidatesOf(proxy, direct);
@@ -56,7 +53,7 @@ async function findRoute(proxy: Asked, direct: Postgres, primaries: readonly str
       } catch (error) {
         const { kind, message } = toProblem(error);
         if (!reasons.has(database)) reasons.set(database, message);
-        // Only a refusal can depend on the user.
+        // Try another login only if the server rejected this one; other errors do not depend on the user.
         if (kind !== 'unauthorized' && kind !== 'rejected') break;
       }
     }
@@ -65,7 +62,7 @@ async function findRoute(proxy: Asked, direct: Postgres, primaries: readonly str
   return `no database of ${access.member.name} leads to the primary with a known login (${tried})`;
 }
 
-/** The most likely first. It serves only what [databases] lists, unless that has a `*` (pgbouncer.org/config.html). */
+/** Databases and logins, likeliest first. Only names in [databases] work, unless it has `*` (pgbouncer.org/config.html). */
 async function candidatesOf({ engine, details, access }: Asked, direct: Postgres) {
   const [config, claim] = await Promise.all([
     memberConfig(engine, details, pgbouncerFinding).catch(unlessTold(null)),
@@ -87,7 +84,7 @@ async function candidatesOf({ engine, details, access }: Asked, direct: Postgres
   };
 }
 
-/** Identifies the server that a connection leads to; null if it is a standby. @throws StackError */
+/** Returns the ID of the server behind a connection, or null if that server is a standby. @throws StackError */
 async function primaryId(postgres: Postgres, subject: string): Promise<string | null> {
   if (postgres.endpoint === null)
     throw new StackError('unreachable', `${subject} has no published port and no address`);

@@ -6,7 +6,7 @@ import { fact, type Mood, pairs, tell } from '../kit/changes.ts';
 import type { Meaning } from '../system.ts';
 import { newMaster } from './sentinel/facts.ts';
 
-/** Who is master, and who follows. */
+/** Lists the changes of master and of replication links between two reports. */
 export function redisChanges(old: RedisReport, now: RedisReport): Difference[] {
   const say = (level: Mood, text: string, subject: string | null = null) => tell('redis', level, text, subject);
   const mastersOf = (report: RedisReport) => {
@@ -14,7 +14,7 @@ export function redisChanges(old: RedisReport, now: RedisReport): Difference[] {
     const masters = report.members
       .filter((row) => row.replicated && row.role === 'master' && row.reading === 'ok')
       .map((row) => row.name);
-    // Two at the same time are down; else one of the answers is from before the other was promoted.
+    // A real split brain has the verdict "down". Otherwise one of the replies predates the other node's promotion.
     return masters.length > 1 && report.verdict !== 'down' ? [report.master] : masters;
   };
   const masters = mastersOf(now);
@@ -40,7 +40,7 @@ export function redisChanges(old: RedisReport, now: RedisReport): Difference[] {
   ];
 }
 
-/** That a Redis calls itself the master is no election: the Sentinels tell of that. */
+/** A Redis server reporting itself as master does not count as an election; elections are reported by the Sentinels. */
 export function redisMeaning({ topic, value }: Fact): Meaning {
   if (topic === 'redis.writable') return { taken: value === 'yes' };
   return topic === 'redis.master' ? { taken: value !== null } : {};

@@ -5,8 +5,8 @@ import { beatsAmong, type Cluster, firstOf } from '../kit/clusters.ts';
 import { redisSets } from './sets.ts';
 
 /**
- * A master with its replicas, and the Sentinels that watch it, each with what it says of that master alone: one may watch many.
- * A server of no set is with the first, a Sentinel that watches none with the first that has any.
+ * Splits the snapshot by master: each cluster gets its servers and its Sentinels' data for that master only. Unassigned
+ * servers join the first cluster; unassigned Sentinels join the first cluster that has Sentinels.
  */
 export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
   const sets = redisSets(snapshot);
@@ -40,7 +40,7 @@ export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
       },
     };
   });
-  // Most groups are called `mymaster`, as in the examples.
+  // Names often collide, because most setups keep the name `mymaster` from the Redis examples.
   const isTaken = (name: string) => clusters.filter((cluster) => cluster.name === name).length > 1;
   return clusters.map(({ first, name, snapshot: own }) => ({
     name: isTaken(name) ? `${name}/${first}` : name,

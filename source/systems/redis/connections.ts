@@ -18,9 +18,9 @@ import {
 } from '../kit/connection-parts.ts';
 import type { Connection } from '../kit/console-types.ts';
 
-/** Its Sentinels' too, since by them a client finds the master. */
+/** Builds connection strings for Redis and for its Sentinels, which clients use to find the master. */
 export const redisConnections: Strings = (ways, report) => {
-  // A server that stands alone beside them has its own clients, and its own password.
+  // Exclude standalone servers, which have their own clients and their own password.
   const { members: rows = [], master = null } = report?.redis ?? {};
   const others = rows.filter(({ name, replicated }) => !replicated && name !== master).map(({ name }) => name);
   const members = waysTo('redis', ways).filter(({ member }) => !others.includes(member.name));
@@ -55,13 +55,13 @@ const mappedTo = (nodes: readonly Place[], ways: Ways): Redis['mapped'] =>
 type Redis = {
   readonly nodes: readonly Place[];
   readonly sentinels: readonly Place[];
-  /** What the Sentinels call the master's group; null: not known. */
+  /** The master's name in Sentinel; null if unknown. */
   readonly masterName: string | null;
-  /** Name of the member that is master; null: nobody, or not known. */
+  /** Name of the member that is master; null if there is no master or it is unknown. */
   readonly master: string | null;
   readonly credentials: { readonly node: Credentials; readonly sentinel: Credentials };
   readonly tls: { readonly node: boolean; readonly sentinel: boolean };
-  /** Where the Sentinels say that a node is, and where it is for us; empty where that is the same. */
+  /** Maps node addresses announced by the Sentinels to addresses reachable from this machine; empty if they are equal. */
   readonly mapped: readonly { readonly inside: string; readonly place: Place }[];
 };
 
@@ -69,8 +69,8 @@ const insideOnly =
   'The Sentinels name the master by its address in the stack’s network: from this machine that works where the engine runs on this very Linux, not with Docker Desktop.';
 
 /**
- * There is no URL for Sentinels that clients agree on, so each has its own: ioredis (README, "Sentinel" and "NAT Mapping"),
- * redis-py (redis.sentinel.Sentinel), Spring (spring.data.redis.sentinel.*).
+ * Connections for clients on this machine. Sentinel has no standard URL, so each library gets its own snippet: ioredis
+ * (README, "Sentinel" and "NAT Mapping"), redis-py (redis.sentinel.Sentinel), Spring (spring.data.redis.sentinel.*).
  */
 function fromHere(redis: Redis): readonly Connection[] {
   const master = redis.nodes.filter(({ name }) => name === redis.master);
@@ -87,7 +87,7 @@ function fromHere(redis: Redis): readonly Connection[] {
   ];
 }
 
-/** redis-cli sends the empty user of `redis://:PASSWORD@` as it is, and Redis refuses it; `default` exists since Redis 6. */
+/** Uses the user `default` (Redis 6+): redis-cli sends the empty user of `redis://:PASSWORD@`, which Redis refuses. */
 function urlOf({ credentials: { node }, tls }: Redis, place: Place, password: Password): string {
   const isOpen = node.username === null && node.password === null;
   const login = isOpen ? '' : `${percentEncoded(node.username ?? 'default')}:${password(node.password)}@`;
@@ -195,13 +195,13 @@ const springProperties = (
     .map((line) => `spring.data.redis.${line}`)
     .join('\n');
 
-/** A value of a .properties file, which is read as ISO 8859-1 and loses leading spaces (java.util.Properties.load). */
+/** Escapes a .properties value: the file is read as ISO 8859-1 and leading spaces are dropped (java.util.Properties.load). */
 const property = (text: string): string =>
   text
     .replaceAll('\\', '\\\\')
     .replace(/^ |[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-/** For containers on the same network. */
+/** Connections for clients in containers on the stack's network. */
 const fromInside = ({ sentinels, masterName }: Pick<Redis, 'sentinels' | 'masterName'>): readonly Connection[] =>
   sentinels.length === 0 || masterName === null
     ? []

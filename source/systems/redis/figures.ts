@@ -1,7 +1,7 @@
 import type { RedisRow } from '../../stack/report.ts';
 import { type FigureOf, latency, MiB, ofRow } from '../kit/figures.ts';
 
-/** What is kept of each member, in the order of its graphs. */
+/** The metrics recorded for each Redis member, in graph order. */
 export const redisFigures: readonly FigureOf<RedisRow>[] = [
   ofRow('opsPerSecond', { key: 'ops', label: 'operations', unit: 'per-second', floor: 20 }),
   ofRow('memoryBytes', { key: 'redis-memory', label: 'data', unit: 'bytes', floor: MiB, level: true }),

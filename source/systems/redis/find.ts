@@ -5,10 +5,10 @@ import { wholeNumber, withPort } from '../find/ports.ts';
 
 const server = /^(redis|valkey|keydb)-server$/;
 
-/** `[sentinel]` stands in its title, as processes are listed. */
+/** In process listings, a Sentinel has `[sentinel]` in its process title. */
 const isSentinel = (args: readonly string[]): boolean => args.includes('--sentinel') || args.includes('[sentinel]');
 
-/** By its title, which has its first address, `redis-server 127.0.0.1:6379`: there for the application in the same container alone. */
+/** Detects a Redis that is private to its container from the address in its process title (`redis-server 127.0.0.1:6379`). */
 function isInner({ args: [title = ''], listening = [] }: MemberConfig): boolean {
   const [, port] = /^(?:127\.[\d.]+|unixsocket):(.*)$/.exec(title) ?? [];
   return port !== undefined && listening.length > 0 && !listening.includes(Number(port));
@@ -28,7 +28,7 @@ export const redisFinding: Finding = {
     const told = (name: string) => option(args, name) ?? textAt(file, name);
     const host = told('replica-announce-ip') ?? told('slave-announce-ip') ?? env.REDIS_REPLICA_IP ?? null;
     const port = told('replica-announce-port') ?? env.REDIS_REPLICA_PORT ?? null;
-    // With a port it is one that several may share: that of the machine.
+    // Include the announced port if set: the address is then the host's, which several servers may share.
     return [host === null || port === null ? host : withPort(host, port)];
   },
   port: 6379,
@@ -64,7 +64,7 @@ const masterPassword = (config: MemberConfig): string | undefined =>
   config.env.REDIS_MASTER_PASSWORD ||
   config.env.VALKEY_PRIMARY_PASSWORD;
 
-/** `redis1 6379`, as Redis writes it, as everybody else does. */
+/** Converts the Redis notation `redis1 6379` to `redis1:6379`. */
 const addressOf = (text: string): string => text.trim().split(/\s+/).slice(0, 2).join(':');
 
 export const sentinelFinding: Finding = {
@@ -75,7 +75,7 @@ export const sentinelFinding: Finding = {
     (argv.some((word) => word.toLowerCase().includes('sentinel')) || env.REDIS_SENTINEL_QUORUM !== undefined),
   ports: [26379],
 
-  // REDIS_PASSWORD settles nothing: it may be its master's.
+  // REDIS_PASSWORD is not conclusive here, because it may be the master's password.
   file: (given, read) =>
     redisConf(given, read, {
       settledBy: ['REDIS_SENTINEL_PASSWORD', 'VALKEY_SENTINEL_PASSWORD', 'SENTINEL_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
@@ -92,7 +92,7 @@ export const sentinelFinding: Finding = {
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
   door(config) {
     const { args, env, file } = config;
-    // REDIS_PASSWORD is usually its master's; its own file, where it can be read, knows better.
+    // REDIS_PASSWORD is usually the master's password, so use it only if the Sentinel's config file is unavailable.
     const password =
       option(args, 'requirepass') ||
       textAt(file, 'requirepass') ||
@@ -116,7 +116,7 @@ export const sentinelFinding: Finding = {
   },
 };
 
-/** Of an image that is configured by variables, as Bitnami's: `REDIS_TLS_ENABLED`, `REDIS_SENTINEL_TLS_CERT_FILE`. */
+/** Reads a TLS variable of images such as Bitnami's: `REDIS_TLS_ENABLED`, `REDIS_SENTINEL_TLS_CERT_FILE`. */
 const tlsVariable = (env: MemberConfig['env'], prefixes: readonly string[], name: string): string | null =>
   prefixes.map((prefix) => env[`${prefix}_TLS_${name}`]).find(Boolean) ?? null;
 
@@ -138,7 +138,7 @@ function tlsFilesFor(...prefixes: readonly string[]): Pick<Finding, 'certificate
   };
 }
 
-/** Port 0 switches plain connections off (redis.conf, "port"). */
+/** Determines the port, TLS mode and credentials. Port 0 disables plaintext connections (redis.conf, "port"). */
 function redisDoor(
   { args, env, file }: MemberConfig,
   prefixes: readonly string[],
@@ -146,7 +146,7 @@ function redisDoor(
   atMaster?: string,
 ): Door {
   const listed = { username: textAt(file, 'acl user'), password: textAt(file, 'acl password') };
-  // What a replica is let in with at its master is the weakest clue: it may be that of a user who may only copy.
+  // Use the replication password only as a last resort: it may belong to a user that is only allowed to replicate.
   const usual = password || (listed.password === null && atMaster);
   const credentials = usual ? { username: null, password: usual } : listed.password === null ? nobody : listed;
   const plain = wholeNumber(option(args, 'port') ?? textAt(file, 'port'));
@@ -167,7 +167,7 @@ function redisDoor(
   };
 }
 
-/** The file that the command line names; else, where nothing settles the password, the places where images keep it. */
+/** Reads the config file named on the command line or, if the password is still unknown, from the images' default paths. */
 async function redisConf(
   { args, env }: Parameters<Finding['file']>[0],
   read: Parameters<Finding['file']>[1],
@@ -184,7 +184,7 @@ async function redisConf(
   return user === null ? directives : { ...directives, ...user };
 }
 
-/** Directives of redis.conf and sentinel.conf, lower case; of repeated ones the last counts, as in Redis. Those of a Sentinel are told apart by their master. */
+/** Parses redis.conf or sentinel.conf. Keys are lowercased, the last duplicate wins, and Sentinel keys include the master. */
 export function parseRedisConf(text: string): Record<string, string> {
   const directives: Record<string, string> = {};
   for (const line of text.split(/\r?\n/)) {
@@ -197,7 +197,7 @@ export function parseRedisConf(text: string): Record<string, string> {
   return directives;
 }
 
-/** Of the users of an ACL (redis.io, "ACL") one that may do everything, and whose password is not only there as a hash. */
+/** Finds an ACL user (redis.io, "ACL") that may run all commands and has a plaintext password rather than only a hash. */
 function userIn(text: string): Record<'acl user' | 'acl password', string> | null {
   const users = [...text.matchAll(/^\s*user\s+(\S+)\s+(.*)$/gm)].flatMap(([, name = '', rules = '']) => {
     const words = rules.split(/\s+/);

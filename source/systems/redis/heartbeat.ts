@@ -4,10 +4,10 @@ import type { BeatAnswer, OpenBeatLine, OpenProof } from '../kit/heartbeat.ts';
 import { classify, isMaster, openClient } from './drills/ledger.ts';
 
 const key = 'paws-top:heartbeat';
-/** Of no use but to a client that ends. */
+/** This timeout matters only for a client that is shutting down. */
 const deadlineMs = 5_000;
 
-/** A field of our own in a hash that all paws-top share; Redis removes one without fields. */
+/** Writes the heartbeat to our own field of a hash shared by all paws-top instances. Redis deletes the hash when it is empty. */
 export const openRedisLine: OpenBeatLine = (way, name) => {
   const client = openClient(way, deadlineMs);
   return {
@@ -49,7 +49,7 @@ function refused(error: unknown): BeatAnswer {
   return answer as BeatAnswer;
 }
 
-/** A key that is gone with the same breath. */
+/** Verifies that writes work by setting a key and deleting it in the same round trip. */
 export const openRedisProof: OpenProof = (way) => {
   const client = openClient(way, deadlineMs);
   const proof = 'paws-top:proof';

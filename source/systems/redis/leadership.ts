@@ -4,7 +4,7 @@ import { type Leadership, untilBack } from '../kit/actions/operations.ts';
 import { settleFirst } from '../kit/actions/settle-first.ts';
 import { sentinelSettings } from './sentinel/settings.ts';
 
-/** Sentinels' own default is 30 s; ours, where none tells. */
+/** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */
 const downAfterMs = 2_000;
 
 export const redisLeadership: Leadership = {
@@ -29,7 +29,7 @@ export const redisLeadership: Leadership = {
     const { beginSwitchover } = await import('./leaving.ts');
     await settleFirst(means);
     const begun = await beginSwitchover(await means.access(), candidate);
-    const { signal } = new AbortController(); // half a switchover is worse than a whole one
+    const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one
     await forAWhile({ means, say }, `planned switchover to ${candidate}`, [begun], () =>
       begun.run({ means, say, signal, onStep: () => {}, turn: async () => {} }),
     );

@@ -41,7 +41,7 @@ function move({ seen: { report }, stays }: Parting): Move | string | null {
   };
 }
 
-/** Its wait for a Sentinel that prefers the other goes on while others move. */
+/** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
 export async function beginSwitchover(all: Parameters<Move['begin']>[0], candidate: string): ReturnType<Move['begin']> {
   const access = await withoutSilentRedis(all);
   const undo = await redisSwitchoverUndo(access);

@@ -35,7 +35,7 @@ export const redisPane: SystemPane = {
   },
 };
 
-/** The worse of the two. */
+/** Returns the worse of the Redis and Sentinel verdicts. */
 function levelOf({ report: { redis, sentinel } }: View): Level {
   const levels = [redis?.verdict ?? 'ok', sentinel?.verdict ?? 'ok'];
   return (['down', 'unknown', 'degraded'] as const).find((level) => levels.includes(level)) ?? 'ok';
@@ -53,7 +53,7 @@ function factsOf({ report: { redis, sentinel } }: View): Span[] {
   ].filter((fact) => fact !== null);
 }
 
-/** Of a Redis Cluster each has a part of the keys. */
+/** Names the master, or counts the masters of a Redis Cluster, where each holds a share of the keys. */
 const mastersOf = ({ master, masters }: RedisReport): string =>
   masters === undefined
     ? master === null
@@ -64,7 +64,7 @@ const mastersOf = ({ master, masters }: RedisReport): string =>
 const agreementOf = (agreeing: number, size: number, majority: number): Span =>
   span(`${agreeing}/${size} agree`, agreeing >= majority ? 'plain' : 'bad');
 
-/** Two tables in one pane. */
+/** The pane has two tables, one for Redis servers and one for Sentinels. */
 function sectionsOf(view: View, options: PaneOptions): readonly Section[] {
   const { redis, sentinel } = view.report;
   const { filter } = options;
@@ -137,7 +137,7 @@ const redisColumns = (history: History): readonly Column<RedisRow>[] => [
   latencyColumn(),
 ];
 
-/** A Sentinel's opinion of the master, in Redis's own words. */
+/** The master's state according to a Sentinel, in Redis terminology. */
 function opinionOf(row: SentinelRow): Span {
   if (row.tilt) return span('tilt', 'bad');
   if (row.odown) return span('o_down', 'bad');

@@ -14,8 +14,8 @@ import { openNodes, replicationOf } from './actions/nodes.ts';
 
 export const redisNeeded: Needs = {
   /**
-   * Where most of the Sentinels run, they say themselves who is master. A Redis that runs alone may be a former master that no
-   * Sentinel could stop, so it must not wrongly take itself for the master.
+   * If most Sentinels are running, they determine the master themselves. Otherwise check their saved state: a Redis
+   * that runs alone may be a former master that no Sentinel can demote, and it must not act as master.
    */
   async byData({ roster, services, running, volumes, cli, signal }) {
     const sentinels = servicesOf(roster.filter(({ role }) => role === 'sentinel'));
@@ -30,10 +30,10 @@ export const redisNeeded: Needs = {
   },
 };
 
-/** What one Sentinel had written down: the master that it knew, and since which failover. */
+/** The state saved in one Sentinel's config file: the last known master and the epoch of that failover. */
 type SentinelView = { readonly master: string; readonly epoch: number };
 
-/** From the lines `sentinel monitor NAME HOST PORT QUORUM` and `sentinel config-epoch NAME N` of one configuration. */
+/** Parses the lines `sentinel monitor NAME HOST PORT QUORUM` and `sentinel config-epoch NAME N` of one config file. */
 export function parseSentinelView(text: string): SentinelView | null {
   const master = /^sentinel monitor "?\S+"? "?([^\s"]+)"? \d+ /m.exec(text)?.[1];
   if (master === undefined) return null;
@@ -41,9 +41,9 @@ export function parseSentinelView(text: string): SentinelView | null {
 }
 
 /**
- * Without Sentinels a Redis starts in the role that its own configuration says: a former replica stays one for ever, a
- * former master that slept through a failover takes writes that the next start of the Sentinels throws away. So what they
- * have written down counts, newest first. null: they don't tell.
+ * Determines the required services from the Sentinels' newest saved state; null if it names no known member. Without
+ * Sentinels, Redis starts in its configured role: a former replica stays a replica forever, and a former master that
+ * missed a failover accepts writes that are lost when the Sentinels start again.
  */
 export function redisNeeds(views: readonly SentinelView[], roster: readonly Rostered[]): Needed | null {
   const newest = Math.max(...views.map(({ epoch }) => epoch));
@@ -54,7 +54,7 @@ export function redisNeeds(views: readonly SentinelView[], roster: readonly Rost
   return leaving === undefined ? nobodyElse : redisAndSentinels(leaving.service, roster);
 }
 
-/** The same by what those who stay say of themselves: `follows` has the address of each one's master, null for a master. */
+/** Like `redisNeeds`, but from the remaining nodes' roles. `follows` has each node's master address, or null for a master. */
 export function redisNeedsByRole(follows: readonly (string | null)[], roster: readonly Rostered[]): Needed {
   if (follows.length === 0 || follows.includes(null)) return nobodyElse;
   const masters = follows.map((address) => redisAt(roster, address ?? ''));
@@ -63,8 +63,8 @@ export function redisNeedsByRole(follows: readonly (string | null)[], roster: re
 }
 
 /**
- * All of them: a failover back needs a majority of all the Sentinels that ever were, and only the Sentinels may say that
- * somebody else is master now, since they are believed at every start.
+ * Requires all Redis nodes and Sentinels: failing back needs a majority of all Sentinels ever known, and only the
+ * Sentinels may change the master, because their saved state is trusted at every start.
  */
 function redisAndSentinels(master: string, roster: readonly Rostered[]): Needed {
   const absent = roster.filter(({ role, stays }) => (role === 'redis' || role === 'sentinel') && !stays);
@@ -84,8 +84,8 @@ function redisAt(roster: readonly Rostered[], address: string): Rostered | null 
 }
 
 /**
- * What the Sentinels had written down when they stopped, read from their volumes by a container that lives for that: those
- * that exist no longer have no other way to tell. Empty where that can't be read.
+ * Reads the Sentinels' saved state from their volumes with a temporary container, because their own containers may no
+ * longer exist. Returns an empty list if the volumes cannot be read.
  */
 export async function readSentinelViews(
   cli: Run,
@@ -114,7 +114,7 @@ export async function readSentinelViews(
   return stdout.split(/\n\s*\n/).flatMap((text) => parseSentinelView(text) ?? []);
 }
 
-/** Address of each one's master, null for a master; only of those that answer within the deadline. */
+/** Returns each node's master address, or null for a master. Nodes that do not answer within the timeout are omitted. */
 async function readRedisMasters(
   access: readonly Access[],
   { deadlineMs, signal }: Pick<DataGround, 'deadlineMs' | 'signal'>,

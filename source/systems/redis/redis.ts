@@ -30,9 +30,9 @@ export const redis: System<Redis> = {
   probes: { redis: async () => (await import('./ask/probe.ts')).openRedisProbe },
   clients: async () => (await import('./clients/clients.ts')).clients,
   hasMoved: (snapshot) => (snapshot.redis ?? []).some(({ reading }) => reading.value?.replicationIds?.length === 2),
-  // It is the Sentinels who notice and elect.
+  // The Sentinels detect the failure and elect the new master.
   clock: async (ways, tell) => (await import('./sentinel/watch.ts')).watchSentinels(ways, tell),
-  // Who is master follows from what the Sentinels say too.
+  // The current master is also derived from the Sentinels' reports, which can lag.
   belated: { ms: 3_000, of: 'sentinel' },
   writes: {
     role: 'master',

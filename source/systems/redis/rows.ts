@@ -13,7 +13,7 @@ export function redisRow(
   now: number,
 ): Omit<RedisRow, 'replicated'> {
   const last = node.reading.value;
-  // A member that is out is not master any more, whatever it last said.
+  // A member that is down is no longer shown as master, whatever role it last reported.
   const role = last === null || (last.role === 'master' && node !== master && node.claim === null) ? null : last.role;
   return {
     ...rowReading(node, now),
@@ -28,7 +28,7 @@ export function redisRow(
   };
 }
 
-/** Bytes that a replica has not received, as the master itself counts them where it lists the replica. */
+/** Replication lag in bytes. Uses the offset that the master reports for the replica if it lists that replica. */
 export function lagOf(node: Node, master: Node | null, nodes: readonly Node[]): number | null {
   const own = node.reading.value;
   const lead = master?.reading.value ?? null;

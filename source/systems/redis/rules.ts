@@ -15,10 +15,10 @@ import { assessShards } from './shards.ts';
 
 type Node = Present<Probed<RedisClaim>>;
 
-/** A replica further behind than this is worth a word, bytes. */
+/** Replication lag above this many bytes is reported. */
 const farBehind = 16 * 2 ** 20;
 
-/** Redis's report and the reasons for its verdict; null when the stack has none. `sentinels`: null without any. */
+/** Builds the Redis report and the reasons for its verdict; null without Redis. `sentinels` is null without Sentinels. */
 export function assessRedis(
   snapshot: Snapshot,
   sentinels: SentinelView | null,
@@ -29,7 +29,7 @@ export function assessRedis(
   const all = seeAll(snapshot.redis, snapshot);
   const sets = redisSets(snapshot);
   const set = sets.find((names) => names.some((name) => name === sentinels?.master)) ?? sets[0] ?? [];
-  // Whoever has said nothing yet may be of the set.
+  // A node that has not answered yet may belong to the replication set.
   const others = all.filter((node) => node.reading.value !== null && !set.includes(node.name));
   const alone = set.length > 0 || others.length > 1 ? others : [];
   const nodes = all.filter((node) => !alone.includes(node));
@@ -79,11 +79,11 @@ export function assessRedis(
   return { report, reasons };
 }
 
-/** Where each takes writes and hands them to the others (KeyDB, active-replica), several masters are no split. */
+/** With multi-master replication (KeyDB active-replica), several masters are not a split brain. */
 const areActive = (masters: readonly Node[]): boolean =>
   masters.length > 0 && masters.every(({ claim }) => claim?.active === true);
 
-/** It says that it is master, and takes no write of ours. */
+/** Reports a master that does not acknowledge our heartbeat writes. */
 function silentReasons(master: Node, { heartbeat, at }: Snapshot): readonly Reason[] {
   const none = unacknowledged(heartbeat?.redis, at);
   return none === null
@@ -91,14 +91,14 @@ function silentReasons(master: Node, { heartbeat, at }: Snapshot): readonly Reas
     : [because('redis', none.level, master.name, `${named(master.name, 'master')} ${none.text}`)];
 }
 
-/** Who should be master by what the others say: the Sentinels, else the replicas, else who was it last. */
+/** The expected master: the one the Sentinels name, else the one most replicas follow, else the last known master. */
 function expectedMaster(nodes: readonly Node[], sentinels: SentinelView | null): string | null {
   if (sentinels?.master != null) return sentinels.master;
   const followed = nodes.map((node) => memberAt(nodes, node.claim?.masterAddress ?? null)?.name ?? null);
   return mostNamed(followed)?.value ?? nodes.find((node) => node.reading.value?.role === 'master')?.name ?? null;
 }
 
-/** Who accepts writes: a node that says so itself, and where several do, the one that the others expect. */
+/** Picks the node that accepts writes: one that reports being master, preferring the expected master if several do. */
 function pickMaster(nodes: readonly Node[], masters: readonly Node[], expected: string | null): Node | null {
   const wanted = nodes.find((node) => node.name === expected);
   if (wanted !== undefined && (masters.includes(wanted) || (masters.length === 0 && mayStillLead(wanted, nodes))))
@@ -106,7 +106,7 @@ function pickMaster(nodes: readonly Node[], masters: readonly Node[], expected: 
   return masters[0] ?? null;
 }
 
-/** Not heard of now, yet not known to be gone, and master when it last spoke, or by the word of a replica that is linked to it. */
+/** Whether an unresponsive node may still be master: it is not known to be down, and was last master or has a linked replica. */
 function mayStillLead(node: Node, nodes: readonly Node[]): boolean {
   if (node.presence === 'current' || isOut(node)) return false;
   const { value } = node.reading;
@@ -145,7 +145,7 @@ function masterReasons(
   const answering = nodes.filter((node) => node.presence === 'current');
   const lost = nodes.find((node) => node.name === expected);
   if (master === null) {
-    if (answering.length === 0 || (lost !== undefined && isOut(lost))) return []; // said of the member itself
+    if (answering.length === 0 || (lost !== undefined && isOut(lost))) return []; // see memberReasons
     const followed = answering.flatMap(({ claim }) => (claim?.link === 'up' ? (claim.masterAddress ?? []) : []));
     const elsewhere = followed.find((address) => memberAt(nodes, address) === null);
     if (elsewhere !== undefined)
@@ -166,10 +166,10 @@ function masterReasons(
   return [];
 }
 
-/** By then a master that is out is agreed to be, and Sentinels that can elect have begun. */
+/** After this long, the Sentinels have agreed that a dead master is down and, if able, have begun a failover. */
 const electionMs = 15_000;
 
-/** A master that is out takes Redis down, until another has taken over. */
+/** A master that is down makes Redis "down" until another node has taken over. */
 function outMaster(
   node: Node,
   expected: string | null,
@@ -212,7 +212,7 @@ function replicaReasons(nodes: readonly Node[], master: Node, withSentinels: boo
     const subject = named(node.name, 'replica');
     const followed = memberAt(nodes, claim.masterAddress);
     const reason = (text: string) => [because('redis', 'degraded', node.name, `${subject} ${text}`)];
-    // Without Sentinels a replica of a replica is somebody's choice.
+    // Without Sentinels, chained replication is assumed to be intentional.
     const chained = !withSentinels && followed?.claim?.role === 'slave';
     if (followed !== master && !chained) {
       return reason(`follows ${followed?.name ?? claim.masterAddress ?? 'nobody'}, not the master ${master.name}`);
@@ -233,7 +233,7 @@ function loadingReasons(nodes: readonly Node[], master: Node | null): readonly R
   });
 }
 
-/** A replica takes what its master sends, whatever its own memory. */
+/** Reports a master that refuses writes. Replicas are not checked: they apply writes regardless of their memory limit. */
 function fullReasons(master: Node): readonly Reason[] {
   const claim = master.presence === 'current' ? master.claim : null;
   if (claim?.full === undefined) return [];

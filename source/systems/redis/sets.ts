@@ -4,9 +4,9 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import { joined } from '../kit/clusters.ts';
 
 /**
- * Names of the Redis nodes that hold the same data, a list for each set, by name: replicas with their master, whom
- * the Sentinels watch under one name, such as a former master that came back, and who was replicated with them, whatever
- * its address is now. A server that stands alone is in none.
+ * Groups the names of Redis nodes that hold the same data. Nodes belong together if one replicates from the other, if
+ * the Sentinels monitor them under one name (such as a former master that came back), or if they share a replication
+ * ID, whatever their current address. Standalone servers are in no group.
  */
 export function redisSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentinel'>): readonly (readonly string[])[] {
   const nodes = redis ?? [];
@@ -21,13 +21,13 @@ export function redisSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentine
   );
   const clustered = nodes.flatMap(({ name, reading: { value } }) => {
     const { nodes: listed = [] } = value?.cluster ?? {};
-    // Until it is made, each node knows itself alone.
+    // Until the cluster is created, no slots are assigned and each node knows only itself.
     return listed.some(({ slots }) => slots > 0) ? [[name, ...listed.map(({ address }) => address)]] : [];
   });
   const known = (addresses: readonly string[]) => addresses.flatMap((address) => memberAt(nodes, address)?.name ?? []);
   return joined([
     ...[...watched, ...clustered].map(known),
-    // A backup that is being taken is a replica for as long.
+    // Require two members: a running backup also appears as a replica of an otherwise standalone server.
     ...[...linked.map(known), ...kin].filter((names) => names.length > 1),
   ]);
 }

@@ -11,21 +11,21 @@ import type { Probed, Snapshot } from '../../stack/snapshot.ts';
 import { redisRow } from './rows.ts';
 
 type Node = Present<Probed<RedisClaim>>;
-/** A master, and who has the same part of the keys. */
+/** A master and the replicas that hold the same hash slots. */
 type Shard = { readonly master: Node | null; readonly replicas: readonly Node[]; readonly slots: number };
 
-/** All slots of a Redis Cluster (redis src/cluster.h, CLUSTER_SLOTS). */
+/** The number of hash slots in a Redis Cluster (redis src/cluster.h, CLUSTER_SLOTS). */
 const allSlots = 16_384;
 
-/** The report of a Redis Cluster, whose masters each have a part of the keys and elect by themselves; null: it is none. */
+/** Builds the report for a Redis Cluster, which shards its keys and fails over without Sentinel. Null if not a cluster. */
 export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons: readonly Reason[] } | null {
   const all = seeAll(snapshot.redis ?? [], snapshot);
-  // Whoever has said nothing yet may be of it.
+  // A node that has not answered yet may belong to the cluster.
   const nodes = all.filter(({ reading: { value } }) => value === null || value.cluster !== undefined);
   const others = all.filter((node) => !nodes.includes(node));
   const voices = nodes.filter(({ presence }) => presence === 'current');
   const views = (voices.length > 0 ? voices : nodes).flatMap(({ reading }) => reading.value?.cluster ?? []);
-  // Who is cut off from the others refuses, and sees what was before.
+  // Prefer a healthy node's view: a partitioned node reports a failed cluster and an outdated topology.
   const view = views.toSorted((a, b) => Number(b.ok) - Number(a.ok) || b.nodes.length - a.nodes.length)[0];
   if (view === undefined) return null;
   const shards = shardsOf(view, nodes);
@@ -88,8 +88,8 @@ const follows = ({ presence, claim }: Node): boolean =>
   presence === 'current' && claim?.role === 'slave' && claim.link === 'up';
 
 /**
- * Any so many may be lost at once: each part of the keys has to have one more who follows, and a majority of the masters has to be
- * left, which elects (redis.io, cluster specification: replica election and promotion).
+ * How many nodes can fail at once: every shard needs that many linked replicas, and a majority of the masters must
+ * remain to hold the election (redis.io, cluster specification: replica election and promotion).
  */
 function toleranceOf(shards: readonly Shard[]): number {
   const alive = shards.filter(({ master }) => master !== null && !isOut(master)).length;
@@ -97,7 +97,7 @@ function toleranceOf(shards: readonly Shard[]): number {
   return Math.max(0, Math.min(followed, alive - majorityOf(shards.length)));
 }
 
-/** Who is out is told by our own names: an address is taken from a container that has stopped. */
+/** Describes the outage. Nodes that are down are listed by member name, because a stopped container loses its address. */
 function lostText(shards: readonly Shard[], view: RedisCluster, nodes: readonly Node[]): string {
   const refuses = 'the Redis Cluster refuses commands (CLUSTERDOWN)';
   if (shards.length === 0)

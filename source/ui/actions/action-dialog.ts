@@ -9,7 +9,7 @@ import type { Layer } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
 import { confirmation, wantsName } from './state-actions.ts';
 
-/** What an action would do to whom, by which requests, and the ways to go on; of a long text the end stays in sight. */
+/** Renders an action's confirmation dialog: targets, effects, requests and choices. The footer stays visible on long text. */
 export function actionDialog(layer: ActionDialog, model: Model, room: number): Panel {
   const columns = model.columns - 4;
   const { action, targets, preview, top, trouble } = layer;
@@ -28,7 +28,7 @@ export function actionDialog(layer: ActionDialog, model: Model, room: number): P
   return panelOf({ title, text, top, foot }, model, room);
 }
 
-/** Asks for what the action has to be told. */
+/** Renders the prompt for an action's input. */
 export function askDialog(layer: Extract<Layer, { kind: 'action-ask' }>, model: Model, room: number): Panel {
   const columns = model.columns - 4;
   const { action, targets, typed, trouble } = layer;
@@ -43,7 +43,7 @@ export function askDialog(layer: Extract<Layer, { kind: 'action-ask' }>, model: 
 
 const line = (text: string): PanelLine => ({ spans: [span(clean(text))] });
 
-/** `Restart ── patroni2 (paws-patroni2-1)`. */
+/** Formats a title such as `Restart ── patroni2 (paws-patroni2-1)`. */
 export const titleOf = (label: string, targets: readonly Target[]): Spans => [
   span(clean(label.charAt(0).toUpperCase() + label.slice(1)), 'strong'),
   span(' ── ', 'faint'),
@@ -92,7 +92,7 @@ const choiceLines = ({ preview, index }: ActionDialog): readonly PanelLine[] =>
     choice: at,
   }));
 
-/** What to type, as typed so far, and what is wrong with it. */
+/** Renders the confirmation prompt, the text typed so far and any error. */
 function nameLines(layer: ActionDialog, columns: number): readonly PanelLine[] {
   const { typed, trouble } = layer;
   const wrong = trouble === null ? [] : [span(' ✖', 'bad'), span(` ${clean(trouble)}`, 'strong')];

@@ -4,14 +4,14 @@ import type { Action, Scope, Seen, Target } from '../../systems/kit/types.ts';
 import { fuzzyScore } from '../../text/filter.ts';
 import type { Offer, Subject } from './action-types.ts';
 
-/** The order of the groups of a menu. */
+/** The order of the groups in the action menu. */
 const scopes: readonly Scope[] = ['container', 'member', 'cluster', 'stack'];
 
-/** What can be done to these, by group: what applies to all of them, and last in its group what can't be done now. */
+/** Lists the actions that apply to all subjects, grouped by scope. Unavailable actions come last in each group. */
 export const offersOn = (actions: readonly Action[], subjects: readonly Subject[], seen: Seen): readonly Offer[] =>
   scopes.flatMap((scope) => offersOf(scope, actions, subjects, seen));
 
-/** The profiles in their order, and what can be done to the stack as a whole. */
+/** Lists the profiles in order, followed by the actions on the whole stack. */
 export const profileOffers = (actions: readonly Action[], seen: Seen): readonly Offer[] => [
   ...actions.filter(({ scope }) => scope === 'profile').flatMap((action) => offerOf(action, [], seen) ?? []),
   ...offersOf('stack', actions, [], seen),
@@ -29,14 +29,14 @@ function offersOf(
   return [...offers.filter(({ why }) => why === null), ...offers.filter(({ why }) => why !== null)];
 }
 
-/** Why nothing can be done to anybody, whatever was seen before: the engine does not answer. null: it does. */
+/** Returns the reason why all actions are unavailable if the container engine is not responding; otherwise null. */
 export const engineGone = ({ report }: Pick<Seen, 'report'>): string | null =>
   report.engine.state === 'connected' ? null : 'the container engine does not answer';
 
-/** It changes no cluster, and asks none. */
+/** Whether the action neither changes nor queries any cluster. */
 const isOfNobody = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
 
-/** An action on these as a menu offers it; null: it is not for them. */
+/** Builds the menu entry for an action on these subjects. Returns null if the action does not apply to them. */
 export function offerOf(action: Action, subjects: readonly Subject[], seen: Seen): Offer | null {
   const targets = targetsFor(action, subjects, seen);
   if (targets.length === 0) return null;
@@ -50,7 +50,7 @@ export function offerOf(action: Action, subjects: readonly Subject[], seen: Seen
     : { action, targets: able, why: null, without };
 }
 
-/** Whom an action is about when these are meant; nobody where it does not apply to each of them. */
+/** Returns the action's targets for the selected subjects, or an empty list unless it applies to all of them. */
 function targetsFor({ scope, system, many }: Action, subjects: readonly Subject[], seen: Seen): readonly Target[] {
   switch (scope) {
     case 'stack':
@@ -73,10 +73,10 @@ function targetsFor({ scope, system, many }: Action, subjects: readonly Subject[
   }
 }
 
-/** A cluster is called by its system. */
+/** A cluster target is named after its system. */
 const clusterOf = (system: System): Target => ({ name: system, system, member: null, container: null });
 
-/** Every action on everybody it is for, one at a time: what the palette knows beside keys. */
+/** Lists every pair of an action and a single target. The command palette offers these in addition to key bindings. */
 export function everyDeed(
   actions: readonly Action[],
   subjects: readonly Subject[],
@@ -86,7 +86,7 @@ export function everyDeed(
   return actions.flatMap((action) =>
     (action.scope === 'stack' || action.scope === 'profile' ? [null] : subjects).flatMap((subject) => {
       const [target] = targetsFor(action, subject === null ? [] : [subject], seen);
-      // Of a cluster each member leads to the same.
+      // Deduplicate, because all members of a cluster yield the same cluster target.
       const key = `${action.id} ${target?.system} ${target?.name}`;
       if (target === undefined || known.has(key)) return [];
       known.add(key);
@@ -95,7 +95,7 @@ export function everyDeed(
   );
 }
 
-/** Offers that match what was typed, best first; without text all, in their order. */
+/** Returns the offers that match the typed text, best first. Empty text returns all offers in their original order. */
 export function matching(offers: readonly Offer[], typed: string): readonly Offer[] {
   if (typed === '') return offers;
   return offers

@@ -7,7 +7,7 @@ import type { Model } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
 import { titleOf } from './action-dialog.ts';
 
-/** An action as it goes: its steps with their times, the newest in sight, and what came of it. */
+/** Renders an action's progress: its timed steps, scrolled to the newest, and its result. */
 export function progressPanel(layer: Extract<Layer, { kind: 'action-progress' }>, model: Model, room: number): Panel {
   const progress = model.actions?.progress ?? null;
   if (progress === null) {
@@ -23,7 +23,7 @@ export function progressPanel(layer: Extract<Layer, { kind: 'action-progress' }>
       foot: footOf(progress, model.now, columns),
     },
     model,
-    // What it does shows above.
+    // Use about half the height, so that the action's effect stays visible above the panel.
     Math.max(8, Math.ceil(room / 2)),
   );
 }

@@ -1,18 +1,18 @@
 import type { Action, Preview, Target } from '../../systems/kit/types.ts';
 
-/** What actions, connection strings and the doctor put over the overview. */
+/** The overlays that actions, connection strings and the doctor show on top of the overview. */
 export type ActionLayer =
-  /** What can be done to the selection, or to which profile one can change. */
+  /** The menu of actions for the selection, or of profiles to switch to. */
   | {
       readonly kind: 'actions';
       readonly of: 'selection' | 'profiles';
       readonly subjects: readonly Subject[];
       readonly index: number;
       readonly filter: string;
-      /** Of the profiles: that they are being read, or why there are none, a sentence; null: they are read. */
+      /** In the profile menu, a loading or error message; null once the profiles have been loaded. */
       readonly note: string | null;
     }
-  /** Something has to be typed before the effect can be told. */
+  /** Prompts for input that the action needs before it can be previewed. */
   | {
       readonly kind: 'action-ask';
       readonly action: Action;
@@ -22,59 +22,59 @@ export type ActionLayer =
     }
   | ActionDialog
   /**
-   * An action as it goes, and what came of it. `top`: the first step shown; null: the newest. `from`: the dialog that it was
-   * started from, which comes back should nothing have been started after all; null: it was opened later.
+   * An action's progress and result. `top` is the first visible step; null follows the newest. `from` is the dialog
+   * that started the action and reopens if the action did not start; null if this layer was opened later.
    */
   | { readonly kind: 'action-progress'; readonly top: number | null; readonly from: ActionDialog | null }
-  /** `looking`: what there is to connect to is still being looked at. */
+  /** `looking` is true while the connection strings are still loading. */
   | { readonly kind: 'connections'; readonly index: number; readonly said: string | null; readonly looking: boolean }
   | { readonly kind: 'doctor'; readonly top: number; readonly filter: string };
 
-/** Asks before an action is run, or says why it can't be. */
+/** The dialog that confirms an action before it runs, or explains why it cannot run. */
 export type ActionDialog = {
   readonly kind: 'action';
   readonly action: Action;
   readonly targets: readonly Target[];
   readonly input: string;
-  /** Sentences: who was meant too and is left out, and why. */
+  /** One message for each selected target that is skipped, with the reason. */
   readonly left: readonly string[];
-  /** What the person was shown; null: it is being looked at. */
+  /** The preview shown to the user; null while it is loading. */
   readonly preview: Preview | null;
-  /** Index of the choice. */
+  /** Index of the selected choice. */
   readonly index: number;
-  /** The first line shown of what would happen. */
+  /** Scroll position: the first visible line of the preview. */
   readonly top: number;
-  /** The target's name, where that has to be typed. */
+  /** The text typed so far, if the target's name is required as confirmation. */
   readonly typed: string;
-  /** Why Enter did not start it, a sentence. */
+  /** A message explaining why Enter did not start the action. */
   readonly trouble: string | null;
 };
 
-/** What a row is about. */
+/** The member or container that a row represents. */
 export type Subject = Target;
 
-/** One line of a menu of actions. */
+/** One entry in the action menu. */
 export type Offer = {
   readonly action: Action;
-  /** Those on whom it can be done; all who are meant where it can be done on none. */
+  /** The targets for which the action is available, or all selected targets if it is available for none. */
   readonly targets: readonly Target[];
-  /** Why not now, the end of a sentence; null: it can be done. */
+  /** Why the action is unavailable, as a sentence fragment; null if it is available. */
   readonly why: string | null;
-  /** Those who are meant and left out, each with why. */
+  /** The selected targets that are skipped, each with the reason. */
   readonly without: readonly { readonly target: Target; readonly why: string }[];
 };
 
-/** What keys that change the stack, or leave the screen for a console, ask for. */
+/** The intents of the keys that change the stack or leave the UI for a console. */
 export type ActionIntent =
-  /** Marks a row, or unmarks it; opens what can be done to the selection, profiles, connection strings (copies one), the doctor. */
+  /** Toggles a row's mark, copies a connection string, or opens the actions, profiles, connection strings or doctor. */
   | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
-  /** One action on the selection, or on these; of several ids the first that can be done. `input`: what it would ask for. */
+  /** Opens the first available action in `actions` for `on` or the selection. `input` answers its prompt in advance. */
   | {
       readonly ui: 'act';
       readonly actions: readonly string[];
       readonly on?: readonly Target[];
       readonly input?: string;
     }
-  /** Asks the action that runs to stop at its next safe point. */
+  /** Asks the running action to stop at its next safe point. */
   | { readonly ui: 'action-stop' }
   | { readonly ui: 'console'; readonly of: 'shell' | 'client' };

@@ -11,7 +11,7 @@ import { readingText } from './state-actions.ts';
 
 type MenuLayer = Extract<Layer, { kind: 'actions' }>;
 
-/** What is offered now, in the order of the menu. Availability is looked at here and nowhere else. */
+/** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
 export function offersIn(layer: MenuLayer, { actions, view }: Model): readonly Offer[] {
   if (actions === null || view === null || layer.note === readingText) return [];
   const all =
@@ -19,7 +19,7 @@ export function offersIn(layer: MenuLayer, { actions, view }: Model): readonly O
   return matching(all, layer.filter);
 }
 
-/** What can be done, grouped by what it is done to; what can't be done now says why. */
+/** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
 export function actionsMenu(layer: MenuLayer, offers: readonly Offer[], model: Model, room: number): Menu {
   const inner = model.columns - 4;
   const roomy = model.rows >= 20 || offers.length + 2 + mostDetails <= room;
@@ -57,7 +57,7 @@ export function actionsMenu(layer: MenuLayer, offers: readonly Offer[], model: M
 
 const mostDetails = 2;
 
-/** Of the selected one the whole sentence, always on as many lines, so that nothing jumps. */
+/** The full description of the selected entry, always with the same number of lines so that the layout does not shift. */
 function detailLines(offer: Offer | undefined, columns: number): readonly string[] {
   const text =
     offer === undefined
@@ -76,7 +76,7 @@ function groupOf({ action, targets }: Offer): string {
   return action.scope === 'cluster' && system !== null ? systemTitle(system) : action.scope;
 }
 
-/** How many containers a profile has, and what they use where all of them run; null: it is none. */
+/** Describes a profile's container count, and its memory use if all are running. Null if the entry is not a profile. */
 function profileWords({ action }: Offer, { view }: Model): string | null {
   const { services } = action;
   if (services === undefined || view === null) return null;
@@ -90,7 +90,7 @@ function profileWords({ action }: Offer, { view }: Model): string | null {
   return `${amount}, ${missing === services.length ? 'all' : `${missing} of them`} to be started`;
 }
 
-/** What runs now, and what can't be taken back. */
+/** The badge at the end of an entry, which marks the running profile or a destructive action. */
 function endOf(offer: Offer, model: Model): Spans {
   if (runsNow(offer, model)) return [span('●', 'good'), span(' runs now')];
   return offer.action.danger === 'destroys' ? [span('destroys', 'strong')] : [];
@@ -98,7 +98,7 @@ function endOf(offer: Offer, model: Model): Spans {
 
 const runsNow = ({ action }: Offer, { view }: Model): boolean => action.id === `profile.${view?.report.profile}`;
 
-/** Its group says the first word already. */
+/** Strips the scope from the start of the label, because the group name already shows it. */
 const nameOf = ({ label, scope }: Offer['action']): string =>
   label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
 

@@ -29,16 +29,16 @@ import {
 } from './state-actions.ts';
 import { marked } from './state-marks.ts';
 
-/** Where the key of the menu means what is shown there. */
+/** Additional layers in which the action menu key works and refers to that layer's content. */
 const over: ReadonlySet<Layer['kind'] | undefined> = new Set(['action-progress', 'sessions']);
 
-/** What can be done to the stack, and an action as it goes. */
+/** The UI feature for choosing, confirming and following actions on the stack. */
 export const actionsFeature: Feature = {
   keys: {
     mark: {
       there: ({ actions }) => actions,
       enabled: ({ actions, layers, pane }) => actions && layers.length === 0 && pane !== 'timeline',
-      // And goes on, so that several are marked in a row.
+      // Also move down, so that several rows can be marked in succession.
       reduce: (state, _, shown) => movedInRows(marked(state, shown), 1, shown),
     },
     actions: {
@@ -64,7 +64,7 @@ export const actionsFeature: Feature = {
     return {
       perform: (intent) => effects.perform(intent, shown()),
       follow: effects.follow,
-      // Drawn anew with each step; its seconds go on with the rest of the screen.
+      // Redraw on every step. The elapsed time updates with the regular screen refresh.
       begin: () => actions?.progress.subscribe(redraw),
       useFrame: () => useEffect(effects.settle),
     };
@@ -73,25 +73,25 @@ export const actionsFeature: Feature = {
 
 type Surroundings = {
   readonly actions: Actions | null;
-  /** What the screen shows. */
+  /** The state currently shown on the screen. */
   readonly view: () => View | null;
-  /** What was seen last, whatever the screen holds. */
+  /** The latest stack state, even if the screen shows an older one. */
   readonly store: Pick<Store, 'get'>;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
-  /** Why nothing may be changed now, a sentence: a drill runs. */
+  /** Returns a message if changes are blocked because a drill is running; otherwise null. */
   readonly busy: () => string | null;
 };
 
-/** What the keys of actions do to the world; what they do to the screen is the reducer's business. */
+/** Performs the side effects of the action keys. Pure UI state changes are left to the reducer. */
 function actionEffects({ actions, view, store, state, change, busy }: Surroundings) {
   const follow = (known: Actions, before: UiState, after: UiState): void => {
     const watched = ({ layers }: UiState) => layers.some(({ kind }) => kind === 'action-progress');
-    // A result that was left has been read.
+    // Closing the progress panel of a finished action dismisses its result.
     if (watched(before) && !watched(after) && actionStage(known.progress.get()) === 'ended') known.dismiss();
     const [from, to] = [before.layers.at(-1), after.layers.at(-1)];
     const menu = to?.kind === 'actions' && to.of === 'profiles';
-    // Without the profiles of the compose file the rest is still there. To the palette those read once are good enough.
+    // The profile menu always reloads; the palette loads only once. On failure the other entries remain.
     if (from?.kind !== to?.kind && (menu || (to?.kind === 'palette' && !hasProfiles(known)))) {
       known.refresh().then(
         () => change(profilesRead(state(), null)),
@@ -99,7 +99,7 @@ function actionEffects({ actions, view, store, state, change, busy }: Surroundin
       );
     }
   };
-  /** Looks what would happen; the answer goes into the dialog, should that still be open. */
+  /** Loads the action's preview and puts it into the dialog if that is still open. */
   const look = (known: Actions, about: About): void => {
     const seen = store.get();
     const looking =
@@ -125,7 +125,7 @@ function actionEffects({ actions, view, store, state, change, busy }: Surroundin
     else dialog(known, about);
   };
 
-  /** The first of these that can be done to whom is meant, else why the first of them can't. */
+  /** Opens the first listed action that is available for the subjects, or else shows why the first one is unavailable. */
   const act = (known: Actions, intent: Extract<Intent, { ui: 'act' }>, shown: Shown): void => {
     const seen: Seen | null = store.get();
     if (seen === null) return;
@@ -177,7 +177,7 @@ function actionEffects({ actions, view, store, state, change, busy }: Surroundin
   };
 
   return {
-    /** true: the intent is dealt with. */
+    /** Returns true if the intent was handled. */
     perform(intent: Intent, shown: Shown): boolean {
       if (actions === null) return false;
       switch (intent.ui) {
@@ -193,7 +193,7 @@ function actionEffects({ actions, view, store, state, change, busy }: Surroundin
           act(actions, intent, shown);
           return true;
         case 'action-stop':
-          // How it ends is told by its progress.
+          // The outcome is reported through the action's progress.
           actions.stop().catch(() => {});
           return true;
         case 'accept':
@@ -202,7 +202,7 @@ function actionEffects({ actions, view, store, state, change, busy }: Surroundin
           return false;
       }
     },
-    /** What has to follow a step of the action: one that was not started, since things have moved, is asked for anew. */
+    /** Runs after each frame: reopens the confirmation dialog if the action did not start because the stack had changed. */
     settle(): void {
       const fresh = actions?.progress.get()?.fresh;
       if (fresh === undefined || !state().layers.some((layer) => layer.kind === 'action-progress' && layer.from))
@@ -210,7 +210,7 @@ function actionEffects({ actions, view, store, state, change, busy }: Surroundin
       change(askedAnew(state(), fresh));
       actions?.dismiss();
     },
-    /** What has to follow a change of layers: a result that was left is forgotten, profiles are read where they show. */
+    /** Runs after the layers change: dismisses a closed result, and loads the profiles when they are about to be shown. */
     follow(before: UiState, after: UiState): void {
       if (actions !== null) follow(actions, before, after);
     },

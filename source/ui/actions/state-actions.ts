@@ -3,11 +3,11 @@ import type { Action, ActionProgress, Actions, Preview, Target } from '../../sys
 import { clamp, closeTop, type Layer, layered, replaceTop, type Shown, type UiState } from '../layers.ts';
 import type { ActionDialog, Subject } from './action-types.ts';
 
-/** Whether an action runs, or has ended and is not yet dismissed. */
+/** Whether an action is running, or has ended but has not been dismissed. Null if there is no action. */
 export const actionStage = (progress: ActionProgress | null): Shown['action'] =>
   progress === null ? null : progress.endedAt === null ? 'running' : 'ended';
 
-/** Why no drill may begin: an action is under way. */
+/** Returns a message if an action is running, which blocks drills and other actions; otherwise null. */
 export function actionRuns(actions: Pick<Actions, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   return progress === null || actionStage(progress) !== 'running'
@@ -15,7 +15,7 @@ export function actionRuns(actions: Pick<Actions, 'progress'> | null): string | 
     : `"${progress.action.label}" runs: x shows it, and S there stops it`;
 }
 
-/** What came of an action that was asked to stop since somebody left, for the shell they are back in; null: there is none. */
+/** The message to print after exit about an action that was stopped because the user quit; null if there is no action. */
 export function leftText(actions: Pick<Actions, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   if (progress === null) return null;
@@ -24,28 +24,28 @@ export function leftText(actions: Pick<Actions, 'progress'> | null): string | nu
   return `${action.label}: ${result ?? 'done'}`;
 }
 
-/** Layers under which there are rows that an action may be about. */
+/** The layers in which a row is still selected as the subject of an action. */
 const overRows: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
 
-/** Whether a key that is about a row has one to be about. */
+/** Whether the keys that act on a row currently have a row to act on. */
 export const isOverRows = ({ actions, layers }: UiState): boolean => actions && overRows.has(layers.at(-1)?.kind);
 
 const kinds: readonly Layer['kind'][] = ['actions', 'action-ask', 'action', 'action-progress'];
 
-/** Layers of actions do not pile up. */
+/** Closes all action layers, so that they do not stack up. */
 const without = (state: UiState): UiState => ({
   ...state,
   typing: false,
   layers: state.layers.filter(({ kind }) => !kinds.includes(kind)),
 });
 
-/** What lies under layers of actions. */
+/** Returns the state without the action layers at the top of the layer stack. */
 export function beneathActions(state: UiState): UiState {
   const last = state.layers.findLastIndex(({ kind }) => !kinds.includes(kind));
   return { ...state, layers: state.layers.slice(0, last + 1) };
 }
 
-/** `x` or `P`: the menu; what runs, or has just ended, comes before it. Once more closes it. */
+/** Handles `x` or `P`: opens the menu or, if an action is running or has just ended, toggles its progress panel. */
 export function pressedForActions(
   state: UiState,
   of: 'selection' | 'profiles',
@@ -59,20 +59,20 @@ export function pressedForActions(
   return layered(without(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
 }
 
-/** Until then the menu offers nothing: profiles come first in it, and whoever presses Enter means one. */
+/** The menu stays empty while this is shown: profiles come first, so an early Enter would pick the wrong entry. */
 export const readingText = 'reading the profiles of the compose file …';
 
-/** The profiles have been read, or not, and why. */
+/** Records that loading the profiles has finished, with the error message if it failed. */
 export const profilesRead = (state: UiState, trouble: string | null): UiState => ({
   ...state,
   layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: trouble } : layer)),
 });
 
-/** Asks for what an action needs to be told. */
+/** Opens the prompt for an action's input. */
 export const askedFor = (state: UiState, action: Action, targets: readonly Target[]): UiState =>
   layered(state, { kind: 'action-ask', action, targets, typed: action.ask?.initial ?? '', trouble: null });
 
-/** The dialog before an action; what it would do is still being looked at. */
+/** Opens an action's confirmation dialog. `preview` is null while the preview is loading. */
 export const dialogOpened = (
   state: UiState,
   about: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'left'>,
@@ -83,7 +83,7 @@ export const dialogOpened = (
   layers: [...state.layers, { kind: 'action', ...about, preview, index: 0, top: 0, typed: '', trouble: null }],
 });
 
-/** Something about that very dialog, wherever it lies by now; nothing where it has been closed. */
+/** Updates this specific dialog wherever it is in the layer stack. Does nothing if it has been closed. */
 export const withDialog = (
   state: UiState,
   { targets, input }: Pick<ActionDialog, 'targets' | 'input'>,
@@ -95,15 +95,15 @@ export const withDialog = (
   ),
 });
 
-/** What has to be typed before something is destroyed: the name; of several, how many. */
+/** The text to type to confirm a destructive action: the target's name, or the action and the number of targets. */
 export const confirmation = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>
   targets.length === 1 ? (targets[0]?.name ?? '') : `${action.label.toLowerCase()} ${targets.length}`;
 
-/** Whether a name has to be typed in a dialog; also while it is looked what would happen, since people type ahead. */
+/** Whether the dialog requires a typed confirmation. Also true while the preview is loading, because users type ahead. */
 export const wantsName = ({ action, preview }: Pick<ActionDialog, 'action' | 'preview'>): boolean =>
   action.danger === 'destroys' && (preview?.refused ?? null) === null;
 
-/** What Enter in the dialog leads to: the id of the choice to start with, or the dialog with what is wrong, or without it. */
+/** Handles Enter in the dialog. Returns the ID of the choice to run, or null with the dialog unchanged, in error or closed. */
 export function chosen(state: UiState, dialog: ActionDialog): { state: UiState; choice: string | null } {
   const { preview, index, typed } = dialog;
   const choice = preview?.choices[index];
@@ -119,13 +119,13 @@ export function chosen(state: UiState, dialog: ActionDialog): { state: UiState; 
   return { state, choice: choice.id };
 }
 
-/** The action has been started: its progress is in place of what led there, and marks have served. */
+/** After an action starts, replaces the action layers with its progress panel and clears the marks. */
 export const started = (state: UiState, from: ActionDialog): UiState => ({
   ...layered(without(state), { kind: 'action-progress', top: null, from }),
   marks: {},
 });
 
-/** Nothing was started, since things have moved: the dialog again, with what would happen now. */
+/** Reopens the dialog with a fresh preview when the action did not start because the stack had changed. */
 export const askedAnew = (state: UiState, fresh: Preview): UiState => ({
   ...state,
   layers: state.layers.map((layer) =>
@@ -136,13 +136,13 @@ export const askedAnew = (state: UiState, fresh: Preview): UiState => ({
 });
 const movedText = 'Things have moved since you looked, so nothing was started; above is what would happen now.';
 
-/** Moves in a layer of actions; null: it is none where that is special. */
+/** Moves the selection or scrolls in an action dialog or progress panel. Returns null for any other layer. */
 export function movedInAction(state: UiState, by: number, shown: Shown): UiState | null {
   const top = state.layers.at(-1);
   const last = Math.max(0, shown.lines - shown.page);
   if (top?.kind === 'action') {
     const choices = top.preview?.choices.length ?? 0;
-    // Where there is nothing to choose, and by whole pages, it is the text that moves.
+    // Scroll the text when paging or when there is no choice to make.
     return choices > 1 && Math.abs(by) === 1
       ? replaceTop(state, { ...top, index: clamp(top.index + by, choices - 1) })
       : replaceTop(state, { ...top, top: clamp(clamp(top.top, last) + by, last) });

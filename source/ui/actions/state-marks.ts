@@ -3,13 +3,13 @@ import type { PaneId } from '../../systems/kit/pane.ts';
 import { subjectAt } from '../detail/subject.ts';
 import { type Shown, selectedKey, type UiState } from '../layers.ts';
 
-/** What stands before a row that is marked, as before a marked line of a log. */
+/** The symbol before a marked row; the same as for a marked log line. */
 export const markSign = '*';
 
 /** Keys of the focused pane's marked rows, in the order in which they were marked. */
 export const marksOf = (state: UiState): readonly string[] => state.marks[state.pane] ?? [];
 
-/** The selected row marked, or no longer. */
+/** Toggles the mark on the selected row. */
 export function marked(state: UiState, shown: Shown): UiState {
   const key = selectedKey(state, shown.keys);
   if (key === undefined) return state;
@@ -17,7 +17,7 @@ export function marked(state: UiState, shown: Shown): UiState {
   return withMarks(state, before.includes(key) ? before.filter((one) => one !== key) : [...before, key]);
 }
 
-/** No row of the focused pane is marked. */
+/** Clears all marks in the focused pane. */
 export const unmarked = (state: UiState): UiState => withMarks(state, []);
 
 const withMarks = (state: UiState, keys: readonly string[]): UiState => ({
@@ -25,7 +25,7 @@ const withMarks = (state: UiState, keys: readonly string[]): UiState => ({
   marks: { ...state.marks, [state.pane]: keys },
 });
 
-/** Without the marks of rows that have gone; the same state where all are still there. A row that a filter hides is there. */
+/** Drops the marks of rows that no longer exist (filtered rows still exist). Returns the same state if nothing changed. */
 export function pruned(state: UiState, view: View): UiState {
   const panes = Object.entries(state.marks) as [PaneId, readonly string[]][];
   const kept = panes.map(([pane, keys]) => [pane, keys.filter((key) => subjectAt(view, pane, key) !== null)] as const);

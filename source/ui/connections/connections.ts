@@ -6,10 +6,10 @@ import type { Model } from '../frame/screen.ts';
 
 type Layer = Extract<ActionLayer, { kind: 'connections' }>;
 
-/** The most columns that titles take, so that the beginning of a string shows beside them. */
+/** The width of the title column, limited so that the start of each connection string is visible next to it. */
 const titleColumns = 30;
 
-/** Connection strings over the bottom of the screen: the list, and the selected one in full, without its password. */
+/** Renders the connection strings at the bottom of the screen: the list, and the selected one in full, password redacted. */
 export function connectionsMenu(layer: Layer, model: Model, room: number): Menu {
   const { columns, theme } = model;
   const connections = model.connections ?? [];
@@ -29,7 +29,7 @@ export function connectionsMenu(layer: Layer, model: Model, room: number): Menu 
             ...whole(chosen.shown, inner),
             ...(chosen.note === null ? [] : hung([], chosen.note, inner, 'faint')),
           ];
-  // The list keeps three lines; what does not fit of the rest is cut, since it is copied whole.
+  // Keep three lines for the list. The details may be truncated, because copying always takes the whole string.
   const most = Math.max(1, room - 2 - Math.min(3, rows.length) - 1);
   const below = told.length <= most ? told : [...told.slice(0, most - 1), unfinished(told[most - 1] ?? [], inner)];
   const title = [
@@ -44,11 +44,11 @@ export function connectionsMenu(layer: Layer, model: Model, room: number): Menu 
   return { ...menu, lines: [...menu.lines, ...(lines.length > 0 ? [rule, ...lines] : [])] };
 }
 
-/** A line after which there would be more. */
+/** Appends an ellipsis to show that further lines were cut off. */
 const unfinished = (line: Spans, columns: number): Spans =>
   line.map(({ text, style }) => span(cut(`${text} …`, columns), style));
 
-/** A string over as many lines as it takes, cut where the lines end: it has no words. */
+/** Hard-wraps a connection string at the line width, because it has no spaces to break at. */
 function whole(text: string, columns: number): readonly Spans[] {
   return text.split('\n').flatMap((line) => {
     const letters = [...clean(line, 2_000)];

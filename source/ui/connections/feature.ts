@@ -11,7 +11,7 @@ import { setClipboard } from '../logs/log-clipboard.ts';
 import type { Turn } from './lend-terminal.ts';
 import { copied, noted, surveyed, unnoted } from './state-connections.ts';
 
-/** Consoles in the terminal that is lent to them, and strings to connect with. */
+/** Opens consoles, which temporarily take over the terminal, and lists connection strings. */
 export const connectionsFeature: Feature = {
   keys: {
     connections: {
@@ -38,15 +38,15 @@ type Surroundings = {
   readonly change: (next: UiState) => void;
   readonly write: (sequence: string) => void;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Gives the terminal away for a turn; the screen comes back whole. */
+  /** Hands the terminal over while `during` runs, then redraws the whole screen. */
   readonly lend: (during: (turn: Turn) => Promise<void>) => Promise<void>;
 };
 
-/** What the keys of consoles and connection strings do to the world. */
+/** Side effects of the console and connection string keys. */
 function consoleEffects(surroundings: Surroundings) {
   const { consoles, connections, view, state, change, write, env, lend } = surroundings;
 
-  /** Whether one is being opened or open. */
+  /** True while a console is opening or open. */
   let busy = false;
 
   const say = (text: string): void => change(noted(state(), text));
@@ -58,11 +58,11 @@ function consoleEffects(surroundings: Surroundings) {
     const asked = placeIn(state());
     try {
       const found = await known.find(kind, subject);
-      if (placeIn(state()) !== asked) return; // what is typed now is meant for something else
+      if (placeIn(state()) !== asked) return; // the user moved on, so keys typed now are not meant for the console
       await lend(async (turn) => {
         const said = await turnOf(found, turn);
         if (said !== null) say(said);
-        // The next one may be asked for while the screen is still being drawn.
+        // The user may request the next console while the screen is still being redrawn.
         busy = false;
       });
     } catch (error) {
@@ -86,12 +86,12 @@ function consoleEffects(surroundings: Surroundings) {
   };
 
   return {
-    /** true: the intent is dealt with. */
+    /** Returns true if the intent was handled. */
     perform(intent: Intent, shown: Shown): boolean {
       const top = state().layers.at(-1);
       if (intent.ui === 'console') {
         if (consoles === null) return false;
-        // It opens in one, whoever is marked.
+        // A console opens on the selected row only; marked rows are ignored.
         const subject = selectedSubject(state(), shown, view());
         const fromContainers = placeOf(state(), shown)?.pane === 'containers' && top?.kind !== 'log';
         const kind = intent.of === 'client' && fromContainers ? 'cluster' : intent.of;
@@ -100,7 +100,7 @@ function consoleEffects(surroundings: Surroundings) {
         return true;
       }
       if (connections === null) return false;
-      // Opening it is the reducer's business.
+      // The reducer opens the dialog; this only refreshes its list.
       if (intent.ui === 'connections' && top?.kind !== 'connections') refresh(connections);
       if (top?.kind !== 'connections' || (intent.ui !== 'accept' && intent.ui !== 'copy')) return false;
       const list = connections.list();
@@ -111,10 +111,10 @@ function consoleEffects(surroundings: Surroundings) {
   };
 }
 
-/** Where keys go: another place, and whoever asked for a console has moved on. */
+/** Identifies where the keyboard focus is. A change means that the user moved on after requesting a console. */
 const placeIn = ({ layers, pane, typing }: UiState): string => [pane, typing, ...layers.map(({ kind }) => kind)].join();
 
-/** A console's turn in the terminal. Resolves with a sentence of how it ended, null where it ended as it should. */
+/** Runs a console in the terminal. Resolves with a message describing how it ended, or null if it ended normally. */
 async function turnOf({ title, leave, run }: FoundConsole, { signal, print, entered }: Turn): Promise<string | null> {
   print(`\n${title}${leave === '' ? '' : `; ${leave} returns to paws-top`}\n`);
   const { said, unread } = await run(signal);

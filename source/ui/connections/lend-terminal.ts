@@ -4,42 +4,42 @@ import { setImmediate as tick } from 'node:timers/promises';
 import { ReadStream } from 'node:tty';
 import type { Pace } from '../terminal/pace.ts';
 
-/** What somebody has who was given the terminal. */
+/** Passed to the code that temporarily controls the terminal. */
 export type Turn = {
-  /** Aborted when it is wanted back. */
+  /** Aborted when paws-top needs the terminal back. */
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
-  /** Resolves when Enter, or Ctrl+C, was pressed. */
+  /** Resolves when the user presses Enter or Ctrl+C. */
   readonly entered: () => Promise<void>;
 };
 
 export type Lending = {
-  /** Whether somebody has it now. */
+  /** Whether the terminal is currently handed over. */
   readonly lent: () => boolean;
   /**
-   * Gives the terminal away for a turn. `suspend` is Ink's: it lets go of the screen and takes it back. Whatever state it
-   * comes back in, it is put right; the screen is drawn anew. Throws what the turn throws.
+   * Hands the terminal over while `during` runs. `suspend` is Ink's function that releases and reacquires the screen.
+   * Afterwards the terminal is reset and the screen is redrawn. Rethrows errors from `during`.
    */
   lend(suspend: Suspend, during: (turn: Turn) => Promise<void>): Promise<void>;
-  /** Wants it back: resolves when it is ours again, after 1.5 s at the latest; null: nobody has it. */
+  /** Requests the terminal back. Resolves once it is returned, or after 1.5 s. Returns null if it is not handed over. */
   reclaim(): Promise<void> | null;
-  /** Puts it right there and then, for a process that ends without waiting. */
+  /** Resets the terminal synchronously, for a process that exits without waiting. */
   seize(): void;
-  /** Ctrl+C. It is meant for who has the terminal; for us where we wait for Enter. */
+  /** Handles Ctrl+C: ends a wait for Enter. Otherwise the key is meant for the program that has the terminal. */
   interrupted(): void;
 };
 
 export type Suspend = (during: () => Promise<void>) => Promise<unknown>;
 
-/** The settings of the terminal's line discipline; a test has others. */
+/** Saves and restores the terminal's line discipline settings. Tests substitute their own implementation. */
 export type Settings = { save(): string | null; restore(saved: string): void };
 
 type Options = {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
-  /** What is asked of the terminal is answered before it is given away. */
+  /** Used to wait until the terminal has answered pending queries before it is handed over. */
   readonly pace?: Pick<Pace, 'quiet' | 'resume'>;
-  /** What the screen needs while nobody else has it. */
+  /** Escape sequences that set the terminal modes the UI needs. */
   readonly modes: string;
   readonly settings?: Settings;
   readonly openInput?: () => ReadStream;
@@ -48,30 +48,31 @@ type Options = {
 const reclaimMs = 1_500;
 
 /**
- * Reports of the mouse in all its forms and of the focus (xterm's ctlseqs): a program that was killed leaves them on, and then
- * every click is sent.
+ * Disables all mouse and focus reporting modes (see xterm's ctlseqs). A killed program leaves them enabled, and the
+ * terminal then sends every click as input.
  */
 export const reportsOff = '\x1b[?9;1000;1001;1002;1003;1004;1005;1006;1015;1016l';
 
-/** As whoever has the terminal next expects it. */
+/** Restores the terminal modes that the next program expects. */
 export const modesOff = `${reportsOff}\x1b[?7h`;
 /**
- * As the screen needs it: a line that a terminal takes for wider than we do must not wrap, or every later update lands a row
- * too low. Of the mouse only clicks and the wheel are wanted, as SGR has them: no terminal is too wide for that.
+ * Sets the modes the UI needs. Line wrap is off: if the terminal measures a line wider than we do and wraps it, all
+ * later updates land one row too low. Only clicks and the wheel are reported, in SGR encoding, which has no width
+ * limit.
  */
 export const modesOn = (mouse: boolean): string => `${mouse ? '\x1b[?1000;1006h' : ''}\x1b[?7l`;
 
 /**
- * What a program that was killed may have left on in a terminal beside them: a scroll region (setting it moves the cursor,
- * which the shell will want where it is), another keyboard, reports of pastes, reverse video, insertion, line drawing, a
- * colour, a cursor of its own. Each as a terminal has it from the start.
+ * Resets the other terminal state that a killed program may leave behind: scroll region (the cursor is saved and
+ * restored, because setting the region moves it), keyboard modes, bracketed paste, reverse video, insert mode,
+ * line-drawing characters, colour and cursor style.
  */
 const sane = [
   ...['\x1b7', '\x1b[r', '\x1b8', '\x1b[>4m', '\x1b[?1l', '\x1b>', reportsOff, '\x1b[?2004l', '\x1b[?2026l'],
   ...['\x1b[?5l', '\x1b[4l', '\x0f', '\x1b(B', '\x1b[0m', '\x1b[0 q', '\x1b[?25h'],
 ].join('');
 
-/** By stty, which every Unix has: Node tells nothing of the settings that it finds, and takes those it finds for right. */
+/** Uses stty, which every Unix has. Node does not expose the terminal settings and assumes those it finds are correct. */
 const stty: Settings = {
   save() {
     const { status, stdout } = spawnSync('stty', ['-g'], { stdio: ['inherit', 'pipe', 'ignore'], timeout: 1_000 });
@@ -82,13 +83,13 @@ const stty: Settings = {
   },
 };
 
-/** Lends the terminal to other programs, one at a time. */
+/** Creates an object that hands the terminal over to other programs, one at a time. */
 export function createLending(options: Options): Lending {
   const { stdin, stdout, pace, modes, settings = stty } = options;
   let turn: { readonly abort: AbortController; readonly over: Promise<void>; putRight(): void } | null = null;
   let waitsForEnter: (() => void) | null = null;
 
-  /** By a second stream, since what Ink reads from is left as Ink left it. */
+  /** Waits for Enter on a second stream, so that Ink's input stream stays untouched. */
   const entered = (): Promise<void> =>
     new Promise((resolve) => {
       const input = (options.openInput ?? openInput)();
@@ -107,7 +108,7 @@ export function createLending(options: Options): Lending {
     lent: () => turn !== null,
 
     async lend(suspend, during) {
-      // The one before is over, but Ink may still be drawing.
+      // The previous handover has finished, but Ink may still be redrawing.
       while (turn !== null) await turn.over;
       const abort = new AbortController();
       const { promise: over, resolve } = Promise.withResolvers<void>();
@@ -117,7 +118,7 @@ export function createLending(options: Options): Lending {
         if (right) return;
         right = true;
         if (saved !== null) settings.restore(saved);
-        // Ink draws from the beginning of whatever line the cursor is in.
+        // Ink starts drawing at the beginning of the cursor's line, so move to a new line.
         stdout.write(`${sane}${modes}\r\n`);
       };
       turn = { abort, over, putRight };
@@ -126,7 +127,7 @@ export function createLending(options: Options): Lending {
         await pace?.quiet();
         if (abort.signal.aborted) return;
         await suspend(async () => {
-          // Ink listens no more, but what was begun would still read the next key. Pausing ends that once Node has noticed.
+          // Ink stopped listening, but a pending read would consume the next key. Pausing cancels it after a tick.
           await tick();
           stdin.pause();
           await tick();

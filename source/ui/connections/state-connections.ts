@@ -1,24 +1,24 @@
 import { replaceTop, type UiState } from '../layers.ts';
 
-/** With what came of copying a connection string, until the next key. */
+/** Shows the result of copying a connection string until the next key press. */
 export function copied(state: UiState, said: string): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'connections' ? replaceTop(state, { ...top, said }) : state;
 }
 
-/** All that can be connected to is known, or why it is not, a sentence. */
+/** Marks the connection list as loaded and shows the error message, if there is one. */
 export function surveyed(state: UiState, trouble: string | null): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'connections' ? replaceTop(state, { ...top, looking: false, said: trouble ?? top.said }) : state;
 }
 
-/** With a sentence over everything, until the next key. */
+/** Shows a message on top of the screen until the next key press. */
 export const noted = (state: UiState, text: string, trouble = false): UiState => ({
   ...state,
   note: { text, trouble },
 });
 
-/** Without what was said after the key before. */
+/** Clears the messages shown since the previous key press. */
 export function unnoted(state: UiState): UiState {
   const top = state.layers.at(-1);
   const hushed = top?.kind === 'connections' && top.said !== null ? replaceTop(state, { ...top, said: null }) : state;

@@ -16,7 +16,7 @@ const spanNames: Readonly<Record<TimeSpan, string>> = {
 };
 const spanMs: Readonly<Record<TimeSpan, number>> = { '10m': 600_000, '2h': 7_200_000, '24h': 86_400_000 };
 
-/** Numbers with as many digits as one reads at a glance, and what stands after them. */
+/** For each unit, a compact number formatter and the suffix that follows the number. */
 const units: Readonly<Record<Unit, { readonly number: (value: number) => string; readonly after: string }>> = {
   percent: { number: percent, after: ' %' },
   bytes: { number: bytes, after: '' },
@@ -26,38 +26,38 @@ const units: Readonly<Record<Unit, { readonly number: (value: number) => string;
   count: { number: (value) => (Number.isInteger(value) ? count(value) : rate(value)), after: '' },
 };
 
-/** A figure as it is written in a detail: `2.0 %`, `1.2k/s`, `3.4 ms`. */
+/** Formats a metric value for the detail screen: `2.0 %`, `1.2k/s`, `3.4 ms`. */
 export function written(value: number | null, unit: Unit): string {
   if (value === null) return none;
   const { number, after } = units[unit];
   return `${value === 0 ? '0' : number(value)}${after}`;
 }
 
-/** `0.4 – 12 %`; empty where it is all the same. */
+/** Formats a range such as `0.4 – 12 %`. Returns an empty string if both ends format the same. */
 function rangeOf(lowest: number, highest: number, unit: Unit): string {
   const { number, after } = units[unit];
   const [low, high] = [lowest, highest].map((value) => (value === 0 ? '0' : number(value)));
   return low === high ? '' : `  ${low} – ${high}${after}`;
 }
 
-/** Whose figures: a member's own, or those of a container. */
+/** The member or container whose metrics are graphed. */
 export type GraphOwner =
   | { readonly system: System; readonly name: string }
   | { readonly system: null; readonly container: { readonly name: string; readonly id: string } };
 
 type Room = {
   readonly columns: number;
-  /** Lines of the whole view; what has many gets higher graphs. */
+  /** Height of the whole view in lines. A taller view gets taller graphs. */
   readonly lines: number;
   readonly braille: boolean;
 };
 
-/** Between two graphs side by side. */
+/** Columns between two adjacent graphs. */
 const gap = 3;
-/** Of an axis, with the rule that ends it. */
+/** Width of the y-axis labels, including the axis line. */
 const axisColumns = 8;
 
-/** Graphs of every figure that was read in this time, side by side as far as there is room, under one axis of time. */
+/** Draws a graph for each metric with data in the time span, side by side as width allows, all over the same period. */
 export function graphLines(
   view: View,
   of: readonly GraphOwner[],
@@ -104,8 +104,8 @@ export function graphLines(
 }
 
 /**
- * Its name, its value and how far it went, then its lines, the ends of the scale before them. The value is that of the last
- * answer, as in the panes and below: a graph may end some seconds earlier.
+ * Draws one graph: a heading with name, value and range, then the plot with its y-axis limits on the left. The value
+ * comes from the latest response, as in the panes and the fields below; the plot may end a few seconds earlier.
  */
 function oneGraph({ label, unit }: Figure, drawn: Plot, value: number | null, columns: number): readonly Spans[] {
   const { rows, scale, lowest, highest } = drawn;
@@ -119,7 +119,7 @@ function oneGraph({ label, unit }: Figure, drawn: Plot, value: number | null, co
   ];
 }
 
-/** Each as wide as the others, so that they stand in columns. */
+/** Joins graphs horizontally, padding each to the same width so that they line up in columns. */
 function sideBySide(row: readonly (readonly Spans[])[], columns: number): readonly Spans[] {
   return (row[0] ?? []).map((_, line) =>
     row.flatMap((graph, index) => {

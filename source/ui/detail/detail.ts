@@ -20,7 +20,7 @@ import { type Block, blocksFor, type Entry, type Table } from './values.ts';
 
 type Detail = Extract<Layer, { kind: 'detail' }>;
 
-/** Everything known of one member or container: its readings with their ages, its figures so far, and what others claim of it. */
+/** Draws the details of one member or container: its readings and their ages, metric history and peer reports. */
 export function detailScreen(layer: Detail, model: Model, body: Body): Drawn {
   const { view, now } = model;
   const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : memberOf(layer.key);
@@ -39,7 +39,7 @@ export function detailScreen(layer: Detail, model: Model, body: Body): Drawn {
       : subject.system === null
         ? containerParts(view, subject.name, now)
         : memberParts(view, subject.system, subject.name, now);
-  // Where there is room all graphs are together, so that one explains the other; else each is with what it is about.
+  // On a tall screen all graphs are grouped for comparison. Otherwise each graph appears in its own section.
   const shown: readonly Part[] =
     body.lines >= roomForAll
       ? [{ graphs: parts.flatMap(({ graphs }) => graphs), blocks: [] }, ...parts.map(withoutGraphs)]
@@ -62,13 +62,13 @@ export function detailScreen(layer: Detail, model: Model, body: Body): Drawn {
 }
 const roomForAll = 28;
 
-/** What is about one thing: its graphs, and what is known of it now. */
+/** The graphs and current values of one member or container. */
 type Part = { readonly graphs: readonly GraphOwner[]; readonly blocks: readonly Block[] };
 const withoutGraphs = ({ blocks }: Part): Part => ({ graphs: [], blocks });
 
 const isEntry = (entry: Entry | Table): entry is Entry => Array.isArray(entry);
 
-/** One width for all names, so that all values stand in one column; a longer name is cut. */
+/** Returns a common width for all names, so that the values line up. Longer names are truncated. */
 function nameWidth(blocks: readonly Block[], columns: number): number {
   const names = blocks.flatMap(({ entries }) => entries.filter(isEntry).map(([name]) => widthOf(clean(name))));
   return Math.min(columns >= 100 ? 30 : 22, Math.max(16, ...names));
@@ -92,10 +92,10 @@ const entryLines = ([name, value]: Entry, width: number, columns: number): reado
     span(`  ${fill(index === 0 ? clean(name) : '', width)}  `, 'faint'),
     span(line),
   ]);
-/** Far more than a screen of it, so that nothing of a value is missing. */
+/** Length limit for a value. It is far more than fits on a screen, so values are not cut in practice. */
 const longestValue = 4_000;
 
-/** A list with its fields above each other where it is not too wide, else with each field's name before its value. */
+/** Draws a table in aligned columns if it fits. Otherwise each value is preceded by its field name. */
 function tableLines(title: string, table: Table, filter: Filter, width: number, columns: number): readonly Spans[] {
   const rows = table.rows.filter((row) => filter.matches(`${title} ${table.name} ${row.join(' ')}`));
   if (rows.length === 0) return [];
@@ -153,7 +153,7 @@ const memberEntries = (member: Probed<unknown>): readonly Entry[] => [
   ['known to others as', member.aliases.join(', ') || '–'],
 ];
 
-/** A reading with how current it is, why it is no more so, and every field of the last answer. */
+/** Builds the blocks for a reading: its status and age, its error if any, and every field of the last response. */
 function readingBlocks(title: string, reading: Reading<object>, kind: FigureKind, now: number): readonly Block[] {
   const age = ageMs(reading, now);
   const last = age === null ? 'never answered' : `answered ${duration(age)} ago, took ${written(reading.tookMs, 'ms')}`;

@@ -1,11 +1,11 @@
 import { type FigureKind, figures } from '../../monitor/figures.ts';
 import type { Unit } from '../../systems/kit/figures.ts';
 
-/** How a value is written. `time` is in ms, `seconds` in what it says, `moment` epoch ms, `lsn` a position in PostgreSQL's log. */
+/** How to format a value. `time` is a duration in ms, `seconds` one in s, `moment` is epoch ms, `lsn` a WAL position. */
 export type FieldUnit = Unit | 'time' | 'seconds' | 'moment' | 'lsn' | 'role' | 'flags' | null;
 export type Field = { readonly name: string; readonly unit: FieldUnit };
 
-/** Fields of claims end with what they count, which stands at the value instead. */
+/** Unit suffixes of status field names. The suffix is removed from the label, and the unit is shown with the value. */
 const endings: readonly (readonly [RegExp, FieldUnit])[] = [
   [/BytesPerSecond$/, 'bytes/s'],
   [/PerSecond$/, 'per-second'],
@@ -23,7 +23,7 @@ const units: Readonly<Record<string, FieldUnit>> = {
   role: 'role',
   flags: 'flags',
 };
-/** Words that are written otherwise where people read them. */
+/** Words that are spelled differently on screen. */
 const words: Readonly<Record<string, string>> = {
   db: 'database',
   dcs: 'DCS',
@@ -34,13 +34,13 @@ const words: Readonly<Record<string, string>> = {
 };
 
 /**
- * What a field of a claim is called on the screen: as the graph of the same figure, else by its own words. `memoryLimitBytes`
- * is `memory limit`, `settings.ttlMs` `settings ttl`. `kind`: whose claim it is; null for what is only listed in one.
+ * Returns the label and unit of a status field, from its metric or else its path (`memoryLimitBytes` becomes `memory
+ * limit`). `kind` is the system that the status belongs to, or null for an item of a nested list.
  */
 export function fieldOf(path: string, kind: FigureKind | null): Field {
   const figure = kind === null ? undefined : figures[kind].find(({ field }) => field === path);
   if (figure !== undefined) return { name: figure.label, unit: figure.unit };
-  // Tags are called as whoever set them has called them.
+  // Tag names are user-defined, so they are shown unchanged.
   if (path.startsWith('tags.')) return { name: `tag ${path.slice('tags.'.length)}`, unit: null };
   const own = path.slice(path.lastIndexOf('.') + 1);
   const ending = endings.find(([end]) => end.test(own));

@@ -7,7 +7,7 @@ import type { Subject } from '../actions/action-types.ts';
 import { eventIdOf, type Shown, selectedKey, type UiState } from '../layers.ts';
 import { keyOf } from '../overview/containers.ts';
 
-/** Whom a key is about: the marked rows, in the order in which they were marked, else who is selected. Empty: nobody. */
+/** Returns the targets of a key press: the marked rows in marking order, or else the selected row. May be empty. */
 export function subjectsOf(state: UiState, shown: Shown, view: View | null): readonly Subject[] {
   if (view === null) return [];
   const marked = state.layers.length === 0 ? (state.marks[state.pane] ?? []) : [];
@@ -16,7 +16,7 @@ export function subjectsOf(state: UiState, shown: Shown, view: View | null): rea
   return subjects.filter((subject) => subject !== null);
 }
 
-/** Who is selected in any pane, on the timeline and in what lies over them; of a log of one service, that one. null: nobody. */
+/** Returns the selected subject of a pane, the timeline or an overlay, or the service of a single-service log; or null. */
 export function selectedSubject(state: UiState, shown: Shown, view: View | null): Subject | null {
   if (view === null) return null;
   const top = state.layers.at(-1);
@@ -28,7 +28,7 @@ export function selectedSubject(state: UiState, shown: Shown, view: View | null)
   return place === null ? null : subjectAt(view, place.pane, place.key);
 }
 
-/** The pane and the key of what is selected, in a pane or in what was opened from one; null: nothing. */
+/** Returns the pane and row key of the selection, also from a layer opened from a pane. Null if nothing is selected. */
 export function placeOf(state: UiState, shown: Shown): { readonly pane: PaneId; readonly key: string } | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'detail') return { pane: top.pane, key: top.key };
@@ -37,7 +37,7 @@ export function placeOf(state: UiState, shown: Shown): { readonly pane: PaneId; 
   return key === undefined ? null : { pane, key };
 }
 
-/** Whose row that is; null: nobody's, or it has gone. */
+/** Returns the member or container that a row refers to, or null if it has none or no longer exists. */
 export function subjectAt(view: View, pane: PaneId, key: string): Subject | null {
   const { snapshot } = view;
   if (pane === 'timeline') {
@@ -53,11 +53,11 @@ export function subjectAt(view: View, pane: PaneId, key: string): Subject | null
   return member === undefined ? null : memberSubject(system, member);
 }
 
-/** Every container, and the member that is in it. */
+/** Returns a subject for every container, including the member that runs in it. */
 export const everybody = (view: View): readonly Subject[] =>
   view.snapshot.containers.map((row) => containerSubject(view, row));
 
-/** Somebody by the name of a member, a service or a container, as events and logs have it. */
+/** Finds a subject by member, service or container name, as used in events and logs. */
 function subjectNamed(view: View, name: string): Subject | null {
   for (const system of systemNames) {
     const member = membersOf(view, system).find((one) => one.name === name);

@@ -3,22 +3,22 @@ import type { FigureKind } from '../../monitor/figures.ts';
 import { written } from './detail-graphs.ts';
 import { type FieldUnit, fieldOf } from './fields.ts';
 
-/** A line of a detail: a name and a value, or the rows of a list with the names of their fields above. */
+/** A name and value shown as one line of the detail screen. */
 export type Entry = readonly [name: string, value: string];
 export type Table = {
   readonly name: string;
   readonly fields: readonly string[];
   readonly rows: readonly (readonly string[])[];
 };
-/** What belongs together; `note` stands beside the title. */
+/** A titled group of entries. `note` is shown next to the title. */
 export type Block = { readonly title: string; readonly note?: string; readonly entries: readonly (Entry | Table)[] };
 
-/** `kind`: whose claim it is; null: something listed in one. `note`: what stands beside the title. */
+/** `kind` is the system the status belongs to, or null for a nested list item. `note` is shown next to the title. */
 type Source = { readonly now: number; readonly kind: FigureKind | null; readonly note?: string };
 
 /**
- * A value of any shape as blocks, in the order in which it was given, under names that people know. Lists of plain things
- * become tables, lists of things that have lists themselves a block for each.
+ * Converts any object into blocks with readable labels, keeping the field order. A list of flat objects becomes a
+ * table. A list of nested objects becomes one block per item.
  */
 export function blocksFor(title: string, value: object, { now, kind, note }: Source): readonly Block[] {
   const entries: (Entry | Table)[] = [];
@@ -62,7 +62,7 @@ function tableOf(name: string, items: readonly object[], now: number): Table {
   };
 }
 
-/** A value as it is written everywhere: `192M`, `3.9 %`, `yes`; moments with their ages. */
+/** Formats a field value: `192M`, `3.9 %`, `yes`. Timestamps are followed by their age. */
 export function shown(value: unknown, unit: FieldUnit, now: number): string {
   if (value === null || value === undefined) return none;
   if (value === '') return '(empty)';
@@ -88,17 +88,17 @@ export function shown(value: unknown, unit: FieldUnit, now: number): string {
   }
 }
 
-/** As exactly as it was set: `350 ms`, `2.5 s`, `1m 30s`. */
+/** Formats a duration precisely enough to show a configured value: `350 ms`, `2.5 s`, `1m 30s`. */
 function timeText(ms: number): string {
   if (ms > 0 && ms < 1_000) return `${Math.round(ms)} ms`;
   return ms < 60_000 ? `${Math.round(ms / 100) / 10} s` : elapsed(ms);
 }
 
-/** A WAL position as PostgreSQL writes it: `0/3051A48`. */
+/** Formats a WAL position as PostgreSQL does: `0/3051A48`. */
 const lsn = (value: number): string =>
   `${Math.floor(value / 2 ** 32).toString(16)}/${(value % 2 ** 32).toString(16)}`.toUpperCase();
 
-/** Local time, with its date where that is not today's: `2026-01-15 21:02:08`. */
+/** Formats a local time, including the date unless it is today: `2026-01-15 21:02:08`. */
 function dateAndTime(at: number, now: number): string {
   const date = new Date(at);
   const two = (value: number) => String(value).padStart(2, '0');

@@ -9,7 +9,7 @@ import type { Body, Drawn, Model } from '../frame/screen.ts';
 import { scrolled } from '../frame/scroll.ts';
 import type { Layer } from '../layers.ts';
 
-/** What the doctor found, worst first, each with why it matters and how to mend it; what it found before while it looks again. */
+/** Draws the doctor's findings, worst first, with impact and fix. The previous findings stay visible during a rerun. */
 export function doctorScreen(layer: Extract<Layer, { kind: 'doctor' }>, model: Model, body: Body): Drawn {
   const { looking, trouble } = model.doctor?.doing() ?? { looking: false, trouble: null };
   const diagnosis = model.doctor?.latest.get() ?? null;

@@ -3,15 +3,15 @@ import { drillRuns } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
 import { layered, type UiState } from '../layers.ts';
 
-/** What passes by itself needs no doctor, and one who looks all the time costs more than the screen. */
+/** The delays below let transient problems clear first and limit reruns, because the doctor costs more than the UI. */
 const settledMs = 4_000;
 const againMs = 30_000;
 
 const isOpen = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'doctor';
 
 /**
- * The doctor looks when its screen is opened or asked to look anew, and once when the verdict has turned away from ok and stays so,
- * for the hints under its reasons; then never while somebody breaks or changes the stack.
+ * Runs the doctor when its screen is opened or refreshed. It also runs once when the verdict stops being ok and stays
+ * that way, to provide hints for the verdict's reasons; that automatic run never starts during a drill or action.
  */
 export const doctorFeature: Feature = {
   keys: {
@@ -22,7 +22,7 @@ export const doctorFeature: Feature = {
   },
   hands: ({ means, monitor: { store }, clock, state, redraw }) => {
     const { doctor, drills, actions } = means;
-    // What comes of it is told by `latest` and `doing`.
+    // The result and any error are published through `latest` and `doing`.
     const examine = (): void => {
       doctor?.examine().catch(() => {});
     };

@@ -14,13 +14,13 @@ import { type Span, type Spans, span } from '../../text/spans.ts';
 import { type Column, section } from '../../text/table.ts';
 import { ticking } from './drill-words.ts';
 
-/** What is known of a system in a drill that goes, or that has ended. */
+/** The measurements of one system in a running or finished drill. */
 export type Row = {
   readonly system: Measured;
   readonly phases: Phases;
   readonly predicted: Prediction | undefined;
   readonly targetMs: number;
-  /** Since the fault; null: before it, or when all is over. */
+  /** Time since the fault was injected. Null before the injection and after the drill has ended. */
   readonly elapsedMs: number | null;
   readonly over: boolean;
   readonly lane: Lane | undefined;
@@ -31,8 +31,8 @@ const order = ['detectedMs', 'electedMs', 'writableMs', 'redundantMs'] as const;
 type Phase = (typeof order)[number];
 
 /**
- * A phase that is over has its time; the one that is waited for, and being writable, which is what a drill is about, the
- * time that has passed. What was passed over (nobody had to be elected) is a dash, what comes later a dot.
+ * A completed phase shows its time. The pending phase and the writable phase (the drill's main result) show a running
+ * timer. A skipped phase (for example, no election was needed) shows a dash, and a later phase shows a dot.
  */
 function phaseCell({ phases, elapsedMs, over }: Row, phase: Phase): Span {
   const at = phases[phase];
@@ -86,7 +86,7 @@ const columnsOf: readonly Column<Row>[] = [
 
 const never: Phases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
 
-/** The systems that a drill measures, as it goes. */
+/** Returns a row for each system that a running drill measures. */
 export function rowsFor(
   { plan, phases, injectedAt, stage, lanes, counts }: DrillProgress,
   now: number,
@@ -108,11 +108,11 @@ export function rowsFor(
   });
 }
 
-/** The same, once it has been measured. */
+/** Returns a row for each system in a finished drill's report. */
 export const rowsOf = ({ systems }: DrillReport): readonly Row[] =>
   systems.map((result) => ({ ...result, over: true, elapsedMs: null, counts: result.writes }));
 
-/** The phases of each system, ticking, with what was predicted beside them. */
+/** Draws the table of each system's phases, with running timers and the predicted downtime. */
 export function phaseLines(rows: readonly Row[], columns: number): readonly Spans[] {
   const table = section({
     columns: columnsOf,
@@ -125,7 +125,7 @@ export function phaseLines(rows: readonly Row[], columns: number): readonly Span
   return [table.header(width), ...rows.map((_, index) => table.row(index, width))];
 }
 
-/** In words, who takes longer than was predicted, and than it may. */
+/** Returns a warning for each system whose downtime exceeds the prediction, noting if it also exceeds the target. */
 export function overLines(rows: readonly Row[]): readonly Spans[] {
   return rows.flatMap(({ system, phases, predicted, targetMs, elapsedMs }): Spans[] => {
     const took = phases.writableMs ?? elapsedMs;

@@ -8,10 +8,10 @@ import { hung, type Span, type Spans, span } from '../../text/spans.ts';
 import { clean, fill, wrap } from '../../text/text.ts';
 import { verdictMarks } from '../frame/doing.ts';
 
-/** The verdict and why, and whether everything is as it was. */
+/** Draws the verdict and its reason, with a warning if a fault is still not healed. */
 export function verdictLines(report: DrillReport, columns: number): readonly Spans[] {
   const { verdict, healed, fault, target, apps = [] } = report;
-  // An application that is back has a row of its own.
+  // An application that recovered gets its own row, so remove it from the reason.
   const back = apps.filter((app) => !isFailing(app));
   const why = back.reduce((text, app) => text.replace(` ${appWords(app)}`, ''), report.why);
   const word = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
@@ -25,7 +25,7 @@ export function verdictLines(report: DrillReport, columns: number): readonly Spa
   ];
 }
 
-/** What was measured of each system, in sentences. */
+/** Describes the measurements of each application and system in sentences. */
 export const resultLines = (report: DrillReport, columns: number): readonly Spans[] => [
   ...(report.apps ?? []).flatMap((app, index) =>
     wrap(clean(appFacts(app)), columns - nameColumns - 2).map(
@@ -61,7 +61,7 @@ const appFacts = (app: AppResult): string =>
 
 type Fact = { readonly mark: Span; readonly text: string; readonly strong?: true };
 
-/** The verdict's own sentence has said most failures already. */
+/** Lists the results of one system, omitting failures that the verdict's reason already mentions. */
 function facts(result: SystemResult, why: string): readonly Fact[] {
   const { leaderBefore, leaderAfter, twoPrimariesMs, failures } = result;
   const old = result.writes.viaOldPrimary;
@@ -105,7 +105,7 @@ function outage({ outageMs, predicted, asPredicted, targetMs, failures }: System
     return { mark: verdictMarks.inconclusive, text: `the outage is not known (${said})`, strong: true };
   const fits =
     asPredicted === null ? 'not compared with the prediction' : asPredicted ? 'as predicted' : 'not as predicted';
-  // An outage that lasts until the healing on purpose is longer than the target, and no failure.
+  // A deliberate outage that lasts until the fault is healed exceeds the target but is not a failure.
   const mark =
     outageMs > targetMs && failures.length > 0
       ? verdictMarks.failed

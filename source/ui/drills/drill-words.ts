@@ -7,10 +7,10 @@ import { faultName, isNetworkFault, takesAway } from '../../systems/kit/drills/f
 import type { Drill, DrillPlan, Fault, Stage, Target } from '../../systems/kit/drills/types.ts';
 import { systemCalled, systemTitle } from '../../systems/systems.ts';
 
-/** A time that still runs, in tenths of a second: `12.3 s`. */
+/** Formats a running timer in tenths of a second: `12.3 s`. */
 export const ticking = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
 
-/** What each stage is called while it lasts. */
+/** The label shown during each stage of a drill. */
 export const stageNames: Readonly<Record<Stage, string>> = {
   preparing: 'preparing',
   writing: 'writing before the fault',
@@ -21,7 +21,7 @@ export const stageNames: Readonly<Record<Stage, string>> = {
   done: 'done',
 };
 
-/** What is done to whom, word by word, one sentence a break. */
+/** Returns one sentence per fault that describes exactly what it does to its targets. */
 export const statements = ({ breaks }: DrillPlan): readonly string[] =>
   breaks.filter(({ targets }) => targets.length > 0).map(({ fault, targets }) => faultSentence(fault, targets));
 
@@ -54,7 +54,7 @@ function faultSentence(fault: Fault, targets: readonly Target[]): string {
   }
 }
 
-/** When and how it is mended. */
+/** Describes when the drill's faults are healed. */
 export function healing(drill: Drill, predictions: DrillPlan['predictions']): string {
   const { hold } = drill;
   if (hold === 'none') return 'Nothing has to be mended afterwards.';
@@ -67,7 +67,7 @@ export function healing(drill: Drill, predictions: DrillPlan['predictions']): st
 
 type Left = { readonly system: System; readonly now: number; readonly taken: number };
 
-/** For each system that a drill touches: how many of its members may still be lost, and how many the drill takes. */
+/** For each affected system, returns how many more members it can lose now and how many the drill takes down. */
 function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly Left[] {
   const touched = new Map<System, Set<string>>();
   for (const { fault, targets } of breaks) {
@@ -82,7 +82,7 @@ function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly Left[] {
   });
 }
 
-/** `pg −0`: what may still be lost while a drill lasts, as the header has it. */
+/** Formats the tolerance that remains during the drill, in the style of the header: `pg −0`. */
 export const toleranceText = (plan: DrillPlan): string =>
   toleranceLeft(plan)
     .map(
@@ -90,7 +90,7 @@ export const toleranceText = (plan: DrillPlan): string =>
     )
     .join('  ');
 
-/** The same in sentences, for each system. */
+/** Describes the tolerance that remains during the drill, in one sentence per system. */
 export const toleranceSentences = (plan: DrillPlan): readonly string[] =>
   toleranceLeft(plan).map(({ system, now, taken }) => {
     const before = `${systemTitle(system)} can lose ${now} more`;
@@ -99,7 +99,7 @@ export const toleranceSentences = (plan: DrillPlan): readonly string[] =>
     return `${before}, and this takes ${taken}: past that${plan.drill.beyondTolerance ? ' on purpose' : ''}`;
   });
 
-/** The system that a drill is about; null: several. */
+/** Returns the system that a drill targets, or null if it targets several. */
 export function systemOf({ breaks, drill }: DrillPlan): System | null {
   const all = new Set([
     ...breaks.flatMap(({ targets }) => targets.map(({ system }) => system)),
@@ -109,7 +109,7 @@ export function systemOf({ breaks, drill }: DrillPlan): System | null {
   return only === undefined || others.length > 0 ? null : only;
 }
 
-/** `kill of patroni2`, `kill of etcd1, patroni2 and redis3`, `delay of 100 ms on patroni1`. */
+/** Summarizes a plan's faults: `kill of patroni2`, `kill of etcd1, patroni2 and redis3`, `delay of 100 ms on patroni1`. */
 export function faultWords({ breaks }: DrillPlan): string {
   const byFault = new Map<string, string[]>();
   for (const { fault, targets } of breaks) {

@@ -15,8 +15,8 @@ import { faultWords, stageNames, ticking } from './drill-words.ts';
 type View = Extract<Layer, { kind: 'drill' }>;
 
 /**
- * A drill as it goes: where it stands, phases, writes, timeline; once done, its verdict and results come first. In a recording that
- * of one that had ended. Where not everything fits, the newest of the timeline is shown until somebody scrolls.
+ * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
+ * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
  */
 export function drillScreen(layer: View, model: Model, body: Body): Drawn {
   const progress = model.drills?.progress ?? null;
@@ -31,7 +31,7 @@ export function drillScreen(layer: View, model: Model, body: Body): Drawn {
         : progressParts(progress, model.now, inside);
   const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
 
-  // Parts stand apart where there is room for that, and for some of the timeline.
+  // Separate the sections with blank lines if that still leaves room for part of the timeline.
   const close = parts.flat();
   const apart = parts.flatMap((part, index) => (index === 0 ? part : [[], ...part]));
   const fixed = apart.length + Math.min(timeline.length, 6) < inside.lines ? [...apart, []] : close;
@@ -74,7 +74,7 @@ export function drillScreen(layer: View, model: Model, body: Body): Drawn {
   };
 }
 
-/** Where lines are few, the legend gives way to what it explains. */
+/** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
 function progressParts(progress: DrillProgress, now: number, { columns, lines }: Body): readonly (readonly Spans[])[] {
   const rows = rowsFor(progress, now);
   const before = [headLines(progress, now, columns), [...phaseLines(rows, columns), ...overLines(rows)]];
@@ -83,7 +83,7 @@ function progressParts(progress: DrillProgress, now: number, { columns, lines }:
   return [...before, fits ? lanes : lanes.slice(1)].filter((part) => part.length > 0);
 }
 
-/** A result is scrolled where it does not fit. */
+/** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
 function reportParts(report: DrillReport, columns: number): readonly (readonly Spans[])[] {
   const rows = rowsOf(report);
   return [
@@ -109,7 +109,7 @@ function headLines(
   ];
 }
 
-/** For each system what became of its writes, and under it the band of them. */
+/** For each system, draws the write counts and below them a strip showing write outcomes over time. */
 function laneLines(rows: readonly Row[], columns: number, injected: boolean): readonly Spans[] {
   const lanes = rows.flatMap(({ lane, ...row }) => (lane === undefined ? [] : { ...row, lane }));
   if (lanes.length === 0) return [];

@@ -15,7 +15,7 @@ import { selectedPlan, targetNames } from './state-drills.ts';
 
 type Menu = Extract<Layer, { kind: 'drills' }>;
 
-/** All drills against the stack as it is, and everything about the selected one. */
+/** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
 export function drillsScreen(layer: Menu, model: Model, body: Body): Drawn {
   const all = model.drills?.plans() ?? null;
   const plans = keep(filterFor(layer.filter), all ?? [], plainText);
@@ -59,7 +59,7 @@ function emptyText({ view }: Model, all: readonly DrillPlan[] | null): string {
 const plainText = ({ drill, missing, ...plan }: DrillPlan): string =>
   [drill.id, drill.label, drill.does, targetNames({ drill, missing, ...plan }), ...missing].join(' ');
 
-/** The slowest prediction: what a person waits for. */
+/** Returns the longest predicted downtime, which determines how long the user waits. */
 function slowest({ predictions }: DrillPlan): string {
   const all = Object.values(predictions).sort((a, b) => b.maxMs - a.maxMs);
   return all[0] === undefined ? '–' : range(all[0]);
@@ -120,7 +120,7 @@ const columns: readonly Column<DrillPlan>[] = [
 
 const nameColumns = 11;
 
-/** What matters most comes first; where not all of it fits, the dialog still tells why a time is predicted. */
+/** Lists the most important details first. If space is short, prediction reasons are omitted; the dialog shows them. */
 function detailLines(plan: DrillPlan, { columns, lines: room }: Body): readonly Spans[] {
   const { drill, predictions, missing } = plan;
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);

@@ -8,7 +8,7 @@ import type { Clock } from '../frame/use-view.ts';
 import { replaceTop, type Shown, type UiState } from '../layers.ts';
 import { breakPressed, choose, confirmed, drillStage, healed, healPressed, refused, runs } from './state-drills.ts';
 
-/** Breaking things on purpose, and healing. */
+/** Runs failure drills and heals their faults. */
 export const drillsFeature: Feature = {
   keys: {
     break: { there: ({ drills }) => drills, reduce: (state, _, shown) => breakPressed(state, shown) },
@@ -34,7 +34,7 @@ export const drillsFeature: Feature = {
       follow: (before, after) => effects.follow(before, after, drillStage(drills?.progress.get() ?? null)),
       useFrame() {
         const progress = useProgress(drills, clock, state().layers.at(-1)?.kind === 'drill');
-        // What a drill has left is known when it is over; what an earlier run has left was looked at before the screen opened.
+        // Check for leftover faults when a drill ends. Those of earlier runs were checked before the UI opened.
         const over = progress?.stage === 'done';
         useEffect(() => {
           if (over) effects.refresh();
@@ -50,23 +50,23 @@ type Surroundings = {
   readonly store: Store;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
-  /** Draws what the drills know now. */
+  /** Redraws the screen with the current drill state. */
   readonly redraw: () => void;
-  /** Why no drill may begin now, a sentence: something else changes the stack. */
+  /** Returns why no drill can start now (something else is changing the stack), or null. */
   readonly busy: () => string | null;
 };
 
-/** What the keys of drills do to the world; what they do to the screen is the reducer's business. */
+/** Side effects of the drill keys. The reducer handles their effect on the screen. */
 function drillEffects({ drills, store, state, change, redraw, busy }: Surroundings) {
   const refresh = (): void => {
-    // What can't be looked at is said where it is needed: as what a plan is missing.
+    // Errors are ignored here because they appear as missing prerequisites in the affected plans.
     drills
       ?.refresh()
       .catch(() => {})
       .finally(redraw);
   };
 
-  /** From the newest view, whatever the screen holds: roles may have moved since the dialog was opened. */
+  /** Plans from the latest stack state, not the displayed one, because roles may have changed since the dialog opened. */
   const planNow = (known: Drills, id: string): DrillPlan | undefined => {
     const seen = store.get();
     return seen === null ? undefined : known.plans(seen)?.find(({ drill }) => drill.id === id);
@@ -103,19 +103,19 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
 
   return {
     refresh,
-    /** Enter in a dialog of drills; false: it is none that does something. */
+    /** Handles Enter in a drill dialog. Returns false if the top layer has no action for Enter. */
     accept(): boolean {
       const top = state().layers.at(-1);
       if (drills === null) return false;
       if (top?.kind === 'confirm') start(drills, top.plan.drill.id);
       else if (top?.kind === 'heal' && top.stage === 'asking') {
-        const why = busy(); // an action puts back itself what it has changed for a while
+        const why = busy(); // a running action reverts its own temporary changes
         if (why === null) heal(drills);
         else change(healed(state(), 'done', [why]));
       } else return false;
       return true;
     },
-    /** What has to follow what is seen: the dialog that says what a drill is missing asks once nothing is. */
+    /** Keeps the dialog's list of missing prerequisites current. Once none is missing, it asks for confirmation. */
     settle(): void {
       const top = state().layers.at(-1);
       if (drills === null || top?.kind !== 'confirm' || top.plan.missing.length === 0) return;
@@ -123,7 +123,7 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
       if (plan !== undefined && plan.missing.join() !== top.plan.missing.join())
         change(replaceTop(state(), { ...top, plan }));
     },
-    /** What has to follow a change of layers: menu and dialog look again, a result that was left is forgotten. */
+    /** Reacts to a layer change: refreshes the menu or heal dialog when it opens, and dismisses a closed result. */
     follow(before: UiState, after: UiState, drill: Shown['drill']): void {
       const [from, to] = [before.layers.at(-1)?.kind, after.layers.at(-1)?.kind];
       if (from === to) return;
@@ -133,13 +133,13 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
   };
 }
 
-/** Four times a second where a drill is watched, else as often as the rest of the screen: its seconds in the header. */
+/** Redraw interval while the drill screen is open. Otherwise only the header's seconds change, once per second. */
 const watchedMs = 250;
 const asideMs = 1000;
 
 /**
- * The running drill, drawn anew as time passes. Only while one runs is there a timer; a new stage is drawn at once, all
- * else with the next tick.
+ * Returns the running drill's progress and redraws as time passes. The timer runs only during a drill. A new stage is
+ * drawn immediately, and other changes on the next tick.
  */
 function useProgress(drills: Drills | null, clock: Clock, watched: boolean): DrillProgress | null {
   const [, draw] = useReducer((count: number) => count + 1, 0);
@@ -153,7 +153,7 @@ function useProgress(drills: Drills | null, clock: Clock, watched: boolean): Dri
     const wait = (ms: number): void => {
       cancel = clock.after(ms, () => {
         const left = every - (clock.now() - drawnAt.current);
-        // Whatever else has drawn meanwhile has drawn this too.
+        // Skip this tick if something else caused a redraw in the meantime.
         if (left <= 0) draw();
         wait(left <= 0 ? every : left);
       });

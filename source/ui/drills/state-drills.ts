@@ -13,21 +13,20 @@ import {
 
 type Confirm = Extract<Layer, { kind: 'confirm' }>;
 
-/** Whether a drill runs, or is done and not yet dismissed. */
+/** Returns whether a drill is running or is done and not yet dismissed; null if neither. */
 export const drillStage = (progress: DrillProgress | null): Shown['drill'] =>
   progress === null ? null : progress.stage === 'done' ? 'done' : 'running';
 
-/** Whether a drill is under way. */
 export const runs = (drills: Pick<Drills, 'progress'> | null): boolean =>
   drillStage(drills?.progress.get() ?? null) === 'running';
 
-/** Why nothing else may change the stack: a drill is under way. */
+/** Returns the message that blocks other changes to the stack while a drill is running, or null. */
 export const drillRuns = (drills: Pick<Drills, 'progress'> | null): string | null =>
   runs(drills)
     ? `the drill ${drills?.progress.get()?.plan.drill.id} runs: wait until it is healed, or H heals it now`
     : null;
 
-/** `!`: what runs, or has just run, else the menu; once more closes it. */
+/** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. */
 export function breakPressed(state: UiState, shown: Shown): UiState {
   const top = state.layers.at(-1)?.kind;
   if (shown.drill === null) return layered(without(state, top), { kind: 'drills', drill: null, filter: '' });
@@ -35,7 +34,7 @@ export function breakPressed(state: UiState, shown: Shown): UiState {
   return layered(without(state, top), { kind: 'drill', top: null });
 }
 
-/** Layers of drills do not pile up. */
+/** Removes all drill layers except those of kind `top`, so that they do not stack up. */
 function without(state: UiState, top: Layer['kind'] | undefined): UiState {
   const kinds: readonly Layer['kind'][] = ['drills', 'confirm', 'drill'];
   return { ...state, layers: state.layers.filter(({ kind }) => kind === top || !kinds.includes(kind)) };
@@ -43,22 +42,22 @@ function without(state: UiState, top: Layer['kind'] | undefined): UiState {
 
 export const healPressed = (state: UiState): UiState => layered(state, { kind: 'heal', stage: 'asking', said: [] });
 
-/** Closes the view of a drill; one that is done has been read, and the menu comes next. */
+/** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
 export const closeDrill = (state: UiState, shown: Shown): UiState =>
   shown.drill === 'done' ? replaceTop(state, { kind: 'drills', drill: null, filter: '' }) : closeTop(state);
 
-/** The drill that is selected in the menu. */
+/** Returns the plan selected in the menu, defaulting to the first. */
 export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]): DrillPlan | undefined =>
   plans.find((plan) => plan.drill.id === drill) ?? plans[0];
 
-/** Asks before the selected drill is started. */
+/** Opens the confirmation dialog for the selected drill. */
 export function choose(state: UiState, shown: Shown): UiState {
   const top = state.layers.at(-1);
   const plan = top?.kind === 'drills' ? selectedPlan(top.drill, shown.plans) : undefined;
   return plan === undefined ? state : layered(state, { kind: 'confirm', plan, typed: '', trouble: null });
 }
 
-/** Moves in a layer of drills; null: it is none. */
+/** Moves the selection or scrolls in a drill layer. Returns null if the top layer is not a drill layer. */
 export function movedInDrills(state: UiState, by: number, shown: Shown): UiState | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'drills') {
@@ -75,8 +74,8 @@ export function movedInDrills(state: UiState, by: number, shown: Shown): UiState
 }
 
 /**
- * What Enter in the confirm dialog leads to, with the plan made anew from what is seen now: the drill to start, or the
- * dialog again with what is wrong. A role that moved comes first, since then the text was typed for somebody else.
+ * Handles Enter in the confirmation dialog, given a fresh plan. Returns the drill to start, or the dialog with an
+ * error. Changed targets are checked first, because the typed confirmation then names the wrong member.
  */
 export function confirmed(state: UiState, now: DrillPlan | undefined): { state: UiState; start: DrillPlan | null } {
   const top = state.layers.at(-1);
@@ -94,7 +93,7 @@ export function confirmed(state: UiState, now: DrillPlan | undefined): { state: 
   return { state: layered(without(state, undefined), { kind: 'drill', top: null }), start: now };
 }
 
-/** The dialog with why the drill did not start. */
+/** Shows in the confirmation dialog why the drill did not start. */
 export function refused(state: UiState, text: string): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'confirm' ? troubled(state, top, { kind: 'refused', text }) : state;
@@ -106,11 +105,11 @@ const troubled = (state: UiState, layer: Confirm, trouble: ConfirmTrouble): UiSt
 const targetIds = ({ breaks }: DrillPlan): string =>
   breaks.map(({ targets }) => targets.map(({ name, containerId }) => `${name} ${containerId}`).join()).join(';');
 
-/** Everybody a plan is about, each once: `patroni2`, `etcd1, patroni2 and redis3`. */
+/** Lists the distinct targets of a plan: `patroni2`, `etcd1, patroni2 and redis3`. */
 export const targetNames = ({ breaks }: DrillPlan): string =>
   list([...new Set(breaks.flatMap(({ targets }) => targets.map(({ name }) => name)))]);
 
-/** The heal dialog's next stage; nothing where it has been closed meanwhile. */
+/** Advances the heal dialog to `stage`. Has no effect if the dialog has been closed. */
 export function healed(state: UiState, stage: 'healing' | 'done', said: readonly string[]): UiState {
   return {
     ...state,
@@ -118,5 +117,5 @@ export function healed(state: UiState, stage: 'healing' | 'done', said: readonly
   };
 }
 
-/** What keys of drills ask for: the menu, or what runs; its selected drill; to undo every fault. */
+/** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */
 export type DrillIntent = { readonly ui: 'break' | 'choose' | 'heal' };

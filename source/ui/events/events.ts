@@ -14,7 +14,7 @@ import { incidentKey, type Layer, type Shown, selectedEvent } from '../layers.ts
 import { frameFor } from '../overview/layout.ts';
 import { clock, eventLines, eventSpans, eventText, incidentLines, incidentSpans } from '../overview/timeline.ts';
 
-/** All events and what incidents they make, newest last, the selected one in full; then the reasons of the verdict. */
+/** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
 export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>, model: Model, body: Body): Drawn {
   const { view, state } = model;
   const filter = filterFor(layer.filter);
@@ -27,7 +27,7 @@ export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>,
   const after = reasonLines(filter, model, columns);
   const firstIncident = events.length + between.length;
   const firstReason = firstIncident + incidents.length;
-  // Of thousands of events only those that show are written out.
+  // There can be thousands of events, so only the visible ones are formatted.
   const part = <T>(rows: readonly T[], first: number, from: number, to: number): readonly T[] =>
     rows.slice(Math.max(0, from - first), Math.max(0, to - first));
   const lines: Lines = {
@@ -71,7 +71,7 @@ export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>,
   return { ...drawn, shown: { ...drawn.shown, keys, linesOf, spotAt } };
 }
 
-/** The lines with one of them written out over several. */
+/** Replaces the line at index `at` with its multi-line expanded form. */
 function opened(lines: Lines, at: number, whole: readonly Spans[]): Lines {
   const more = whole.length - 1;
   return {
@@ -84,7 +84,7 @@ function opened(lines: Lines, at: number, whole: readonly Spans[]): Lines {
   };
 }
 
-/** Why the verdict is what it is, at the moment that shows, and how to mend that. */
+/** Lists the reasons for the verdict at the displayed time, with hints for fixing them. */
 function reasonLines(filter: Filter, model: Model, columns: number): readonly Spans[] {
   const { view, now, state } = model;
   const when = state.past === null && !state.replay ? 'Now' : `At ${clock(now)}`;
@@ -101,7 +101,7 @@ function reasonLines(filter: Filter, model: Model, columns: number): readonly Sp
   ];
 }
 
-/** How to mend it, where that is known. */
+/** Returns the hint for fixing a reason, if one is known. */
 function hintLines(reason: Reason, { view, state, doctor }: Model, columns: number): Spans[] {
   if (view === null) return [];
   const findings = doctor?.latest.get()?.findings ?? [];

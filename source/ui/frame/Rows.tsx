@@ -2,9 +2,9 @@ import { Text, Transform, useIsScreenReaderEnabled } from 'ink';
 import { useMemo } from 'react';
 
 /**
- * The whole screen as one text, each row put in at output time. Ink measures, wraps and tokenises a text that it lays
- * out; here it lays out one dot a row, and each finished row (already exactly as wide as the terminal) is only tokenised.
- * Measured at 1 Hz, 40 rows, 120 columns: 1.2 % of a core, against 1.8 % with a memoised Text for each row.
+ * Renders the whole screen as one Text and substitutes each row at output time. Ink measures, wraps and tokenises the
+ * text it lays out, so it gets one dot per row, and the finished rows (already exactly terminal width) are only
+ * tokenised. Measured at 1 Hz, 40 rows, 120 columns: 1.2 % of a core, against 1.8 % with a memoised Text per row.
  */
 export function Rows({ lines }: { readonly lines: readonly string[] }) {
   const forReader = useIsScreenReaderEnabled();

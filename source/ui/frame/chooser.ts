@@ -11,16 +11,16 @@ import type { Body, Drawn, Model } from './screen.ts';
 type Chooser = {
   readonly title: Spans;
   readonly table: Section;
-  /** Key of the selected row; undefined: there is none. */
+  /** Key of the selected row, or undefined if there is none. */
   readonly picked: string | undefined;
   readonly filter: string;
-  /** Stands in place of the rows where there are none. */
+  /** Text shown when there are no rows. */
   readonly empty: string;
-  /** Everything about the selected row. */
+  /** Details of the selected row. */
   readonly about: { readonly title: Spans; readonly lines: (room: Body) => readonly Spans[] } | null;
 };
 
-/** A list over the whole screen, and under it everything about the selected row. */
+/** Draws a full-screen list with the details of the selected row below it. */
 export function chooser({ title, table, picked, filter, empty, about }: Chooser, model: Model, body: Body): Drawn {
   const { theme } = model;
   const { keys } = table;

@@ -12,10 +12,10 @@ import { leavingText } from './doing.ts';
 import { panelOf } from './panel.ts';
 import type { Model } from './screen.ts';
 
-/** A dialog over the bottom of the screen; `room` is the most lines it may take. */
+/** Draws a dialog over the bottom of the screen, using at most `room` lines. */
 export function dialogLines(layer: Dialog, model: Model, room: number): readonly string[] {
   const { title, lines } = contentOf(layer, model, model.columns - 4, room - 2);
-  // The end of a dialog is what it asks for: that part stays, whatever the height.
+  // A dialog ends with its prompt, so the end must stay visible at any height.
   return panelOf({ title, text: [], top: 0, foot: lines.map((spans) => ({ spans })) }, model, room).lines;
 }
 type Dialog = Extract<Layer, { kind: 'confirm' | 'heal' | 'leave' | 'log-time' | 'log-save' }>;
@@ -48,7 +48,7 @@ const notNow = (plan: DrillPlan, columns: number): Content => ({
   lines: [[span('It cannot be run now:')], ...plan.missing.flatMap((text) => hung([span('✖ ', 'bad')], text, columns))],
 });
 
-/** What will happen, to whom, what is predicted, that it is healed; and what to type. */
+/** Builds the drill confirmation: the faults and their targets, predicted downtime, healing, and the text to type. */
 function asking(
   { plan, typed, trouble }: Extract<Layer, { kind: 'confirm' }>,
   { drills }: Model,
@@ -140,7 +140,7 @@ function leaveDialog(model: Model, columns: number): Content {
   };
 }
 
-/** Asks for one thing: what, and what has been typed so far; the end of it stays in sight. */
+/** Builds a single-input prompt. If the typed text is too long, its end stays visible. */
 function promptDialog({ kind, typed, trouble }: Prompt, { state }: Model, columns: number): Content {
   const marked = logOf(state)?.marked.length ?? 0;
   const title =

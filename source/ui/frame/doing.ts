@@ -4,15 +4,15 @@ import { clean } from '../../text/text.ts';
 import { drillStage } from '../drills/state-drills.ts';
 import type { Model } from './screen.ts';
 
-/** A drill or an action; of two the one that still runs, and the action where neither does. */
+/** Returns the header status of the drill or the action. A running one takes priority; otherwise the action does. */
 export function doingHeader(drawn: Model): readonly Spans[] {
-  // It goes on now, whatever shows.
+  // Drills and actions run in real time, even while the screen shows the past.
   const model = { ...drawn, now: drawn.clock ?? drawn.now };
   const action = actionHeader(model);
   return action.length === 0 || drillStage(model.drills?.progress ?? null) === 'running' ? drillHeader(model) : action;
 }
 
-/** The part of the header that tells of a drill wherever one looks; the longer wording first. */
+/** Returns the drill status for the header of every screen, as alternative wordings, longest first. */
 function drillHeader({ drills, now }: Pick<Model, 'drills' | 'now'>): readonly Spans[] {
   const progress = drills?.progress ?? null;
   if (progress === null) return [];
@@ -27,7 +27,7 @@ function drillHeader({ drills, now }: Pick<Model, 'drills' | 'now'>): readonly S
   ];
 }
 
-/** The part of the header that tells of an action wherever one looks; the longer wording first. */
+/** Returns the action status for the header of every screen, as alternative wordings, longest first. */
 function actionHeader({ actions, now }: Pick<Model, 'actions' | 'now'>): readonly Spans[] {
   const progress = actions?.progress ?? null;
   if (progress === null) return [];
@@ -54,7 +54,7 @@ export const verdictMarks: Readonly<Record<DrillVerdict, Span>> = {
   'not-run': span('·', 'faint'),
 };
 
-/** What leaving waits for. */
+/** Describes what paws-top is waiting for before it quits. */
 export const leavingText = ({ drills }: Pick<Model, 'drills'>): string =>
   drillStage(drills?.progress ?? null) === 'running'
     ? 'healing, at most 15 s; Ctrl+C again leaves it to the dead-man'

@@ -18,7 +18,7 @@ import { headerLine, reasonLines } from './header.ts';
 import type { Body, Drawn, Model } from './screen.ts';
 import type { TimeMarks } from './time-marks.ts';
 
-/** The whole terminal as painted lines: header, reasons, what is on top, footer. Exactly as many as there are rows. */
+/** Draws the whole terminal: header, verdict reasons, top layer and footer. Returns exactly one line per row. */
 export function draw(model: Model): Drawn {
   const { columns, rows, view, state, theme, now } = model;
   const panes = panesOf(view).map(({ id }) => id);
@@ -51,13 +51,13 @@ function timeOf({ state, now, clock = now, play = null, recorded = null }: Model
   return { at: now, clock, past: state.past !== null, play, recorded };
 }
 
-/** What comes before the stack's own reasons: quitting that waits, faults that nobody heals. */
+/** Notices shown above the verdict reasons: the current note, a pending quit, and unhealed faults. */
 function noticeLines(model: Model): string[] {
   const { drills, leaving, columns, theme, state } = model;
   const { journal, progress } = drills ?? { journal: [], progress: null };
   const idle = drillStage(progress) !== 'running' && actionStage(model.actions?.progress ?? null) !== 'running';
   const left = idle && state.past === null ? journal.length : 0;
-  // What a change of the stack has left is no fault, but put right in the same way.
+  // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
   const changes = journal.every(({ drill }) => drill === 'action');
   const note = state.note === null ? [] : wrap(clean(state.note.text), columns - 4).slice(0, 3);
   const texts = [
@@ -77,7 +77,7 @@ function noticeLines(model: Model): string[] {
   ];
 }
 
-/** Keys that matter now; while a filter is typed, what was typed and what is wrong with it. */
+/** Draws the footer: the relevant keys and, while a filter is being typed, its text and any error in it. */
 function footerOf(model: Model): string {
   const { state, columns, theme } = model;
   const scopes = scopesOf(state);
@@ -85,7 +85,7 @@ function footerOf(model: Model): string {
   const chooses = choosesIn(state.layers.at(-1));
   const enabled = ({ intent, scope }: Binding) =>
     isEnabled(state, intent) &&
-    // Who looks at now is not told how to step, and nobody of what would be refused.
+    // Hide the time step keys in the live view, and hide any key that would be refused.
     !(intent.ui === 'step' && state.past === null && !state.replay) &&
     refusalOf(state, intent) === null &&
     !(ended && intent.ui === 'action-stop') &&
@@ -97,7 +97,7 @@ function footerOf(model: Model): string {
   if (!state.typing) return footerLine(scopes, offered, columns, theme);
   const typed = filterOf(state);
   const problem = state.layers.at(-1)?.kind === 'log' ? searchNote(model, typed) : filterFor(typed).problem;
-  // What was typed last stays in sight, and what is said of it.
+  // Keep the end of the typed text visible, along with the message about it.
   const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
   const before: Spans = [
     span('/', 'strong'),
@@ -108,16 +108,16 @@ function footerOf(model: Model): string {
   return footerLine(scopes, offered, columns, theme, before);
 }
 
-/** On a held screen the way out of it comes before everything else. */
+/** While the screen is held, the key that resumes it has the highest priority in the footer. */
 const release = { priority: 101, label: 'go on' };
 
-/** Whether there is anything to choose in a layer; its text says by itself how it is scrolled. */
+/** Whether a layer offers a choice, and so needs the move hint. Scrollable text shows its own scroll hint. */
 function choosesIn(top: Layer | undefined): boolean {
   if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
   return top?.kind !== 'action-progress';
 }
 
-/** What a search has found so far, or why it finds nothing. Of the one before nothing is said. */
+/** Returns the hit count so far, or the search error. Null if the result belongs to an earlier pattern. */
 function searchNote({ logs }: Model, typed: string): string | null {
   const search = logs?.logs.finder.state ?? null;
   if (search === null || search.pattern !== typed) return null;

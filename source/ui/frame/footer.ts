@@ -5,8 +5,8 @@ import { joinSpans, paintLine, type Spans, span, spansWidth } from '../../text/s
 import type { Theme } from '../../text/theme.ts';
 
 /**
- * The last line: the keys that matter now, from the key table; the least important go first when it is narrow. `offered`: a
- * binding as it is to be told now, or null where it can't do anything.
+ * Draws the footer with hints for the active keys, dropping the least important ones when it is too narrow. `offered`
+ * returns a binding as it should be displayed now, or null if it is disabled.
  */
 export function footerLine(
   scopes: readonly Scope[],
@@ -29,7 +29,7 @@ export function footerLine(
   return ` ${paintLine(joinSpans([before, spansFor()], '  '), columns - 2, theme)} `;
 }
 
-/** Hints of the live scopes, without those whose key an inner scope has taken. In a menu and while typing, only its own. */
+/** Returns the hints of the active scopes, minus keys shadowed by an inner scope. Dialogs and text input show only theirs. */
 function hintsFor(scopes: readonly Scope[], offered: (binding: Binding) => Binding | null): readonly Binding[] {
   const live = scopes.includes('dialog') ? (['dialog'] as const) : scopes[0] === 'text' ? (['text'] as const) : scopes;
   const taken = new Set<string>();

@@ -19,11 +19,11 @@ export type HeaderOptions = {
   readonly holding: boolean;
   readonly refreshing: boolean;
   readonly readOnly: boolean;
-  /** A drill or an action that runs or is done, the longer wording first; empty: none. */
+  /** Status of a running or finished drill or action, as alternative wordings, longest first. Empty if there is none. */
   readonly doing: readonly Spans[];
 };
 
-/** The first line: verdict, what is watched, what may still be lost, what it costs, and when. */
+/** Draws the first line: verdict, stack, remaining tolerance, resource usage and time. */
 export function headerLine(view: View | null, options: HeaderOptions, theme: Theme): string {
   const { columns, time: marksOfTime } = options;
   const time = timeOfDay(marksOfTime);
@@ -51,7 +51,7 @@ export function headerLine(view: View | null, options: HeaderOptions, theme: The
   const whole = joinSpans([stack, profile, amount], ' · ');
   const right = [...marks, usageSpans(report), time];
 
-  // What matters least is left out first.
+  // The least important parts are dropped first.
   const candidates: { left: Spans[]; right: Spans[] }[] = [
     { left: [verdict, whole, toleranceSpans(report)], right },
     { left: [verdict, joinSpans([stack, profile], ' · '), toleranceSpans(report)], right },
@@ -73,7 +73,7 @@ export function headerLine(view: View | null, options: HeaderOptions, theme: The
   return line(joinSpans(chosen.left, '   '), joinSpans(chosen.right, '  '));
 }
 
-/** `etcd −1  pg −1`: how many members each system may still lose at once. None is no warning where the stack has just one. */
+/** Shows how many members each system can still lose at once: `etcd −1  pg −1`. Zero is a warning only if it is not ok. */
 function toleranceSpans(report: Report, only?: (level: Level) => boolean): Spans {
   const shown = systemNames.flatMap((kind): Spans[] => {
     const { short = kind, canLose }: System = systems[kind];
@@ -89,7 +89,7 @@ function toleranceSpans(report: Report, only?: (level: Level) => boolean): Spans
   return joinSpans(shown, '  ');
 }
 
-/** The same where there is little room: only of those that are not well. */
+/** Shows the tolerance of unhealthy systems only, for narrow screens. */
 const troubledSpans = (report: Report): Spans => toleranceSpans(report, (level) => level !== 'ok');
 
 function usageSpans({ containers, engine }: Report): Spans {
@@ -106,7 +106,7 @@ function usageSpans({ containers, engine }: Report): Spans {
   ];
 }
 
-/** The lines under the header: why it is not ok, worst first; at most `most`, the last one telling of the others. */
+/** Draws up to `most` reasons why the stack is not ok, worst first. The last line shows how many more there are. */
 export function reasonLines(view: View | null, columns: number, most: number, now: number, theme: Theme): string[] {
   if (view === null) return [];
   const reasons = reasonsOf(view, now);
@@ -120,7 +120,7 @@ export function reasonLines(view: View | null, columns: number, most: number, no
   });
 }
 
-/** The engine's loss first, since everything else is only as good as what was seen before it. */
+/** Returns the verdict reasons. A lost engine connection comes first, because the other reasons may then be stale. */
 export function reasonsOf(view: View, now: number): readonly Reason[] {
   const { engine, verdict } = view.report;
   if (engine.state === 'connected') return verdict.reasons;

@@ -1,7 +1,7 @@
 import type { Lane } from '../../systems/kit/drills/types.ts';
 import { type Span, type Spans, span } from '../../text/spans.ts';
 
-/** What each glyph of a lane says, in words for a wide and for a narrow screen. */
+/** The glyphs of a lane (a strip of write outcomes over time), with labels for wide and narrow screens. */
 export const laneLegend: readonly (readonly [Span, wide: string, narrow: string])[] = [
   [span('█', 'good'), 'acknowledged', 'acked'],
   [span('▄', 'warning'), 'only some', 'some'],
@@ -22,16 +22,15 @@ const [acked, some, failed, unknown, nothing, fault] = laneLegend.map(([glyph]) 
 type Slice = { readonly acked: number; readonly failed: number; readonly indeterminate: number };
 
 /**
- * Writes as a band, a glyph for each slice of time, the newest last; a stroke stands where the fault was
- * injected. `whole`: slices are put together until all of the lane fits, else the newest
- * are shown, at the right edge.
+ * Draws write outcomes as a strip with one glyph per time slice, newest last, and a bar at the fault injection. With
+ * `whole`, slices are merged until the entire lane fits. Otherwise the newest slices are shown, right-aligned.
  */
 export function laneSpans(lane: Lane, options: { columns: number; injected: boolean; whole: boolean }): Spans {
   const { columns, injected, whole } = options;
   const slices = slicesOf(lane);
   const at = injected ? Math.max(0, Math.min(slices.length, Math.round(-lane.fromMs / lane.sliceMs))) : slices.length;
   const size = whole ? laneGroup(lane, columns) : 1;
-  // Grouped from the fault on to both sides, so that no group has a moment before and one after it.
+  // Group outwards from the fault in both directions, so that no group spans the injection.
   const cells = [
     ...grouped(slices.slice(0, at).reverse(), size).reverse().map(glyphOf),
     ...(injected && lane.fromMs <= 0 ? [fault] : []),
@@ -41,10 +40,10 @@ export function laneSpans(lane: Lane, options: { columns: number; injected: bool
   return whole ? [...cells, blank] : [blank, ...cells];
 }
 
-/** How many slices one glyph stands for where all of a lane is shown in so many columns. */
+/** Returns how many slices each glyph must represent for the entire lane to fit in `columns`. */
 export function laneGroup(lane: Lane, columns: number): number {
   const amount = slicesOf(lane).length;
-  // One for the stroke, and one on each side of it where a group is not full.
+  // Reserve one column for the fault bar and one on each side for an incomplete group.
   return Math.max(1, amount + 1 <= columns ? 1 : Math.ceil(amount / Math.max(1, columns - 3)));
 }
 

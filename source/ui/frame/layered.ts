@@ -17,14 +17,14 @@ import { dialogLines } from './dialogs.ts';
 import type { Menu } from './menu.ts';
 import type { Body, Drawn, Model } from './screen.ts';
 
-/** What lies on top, and what of the rest it leaves in sight. */
+/** Draws the top layer, together with the part of the lower layers that it leaves visible. */
 export function bodyOf(model: Model, body: Body): Drawn {
   const top = model.state.layers.at(-1);
   const below = closeTop(model.state);
   const room = body.lines - 2;
-  /** What it lies over; also in place of a log that nothing is loaded for. */
+  /** Draws the layer below. Also the fallback for a log whose code is not loaded yet. */
   const beneath = () => bodyOf({ ...model, state: below }, body);
-  /** What asks something lies over the bottom of what it was opened on, of which the mouse then means nothing. */
+  /** Draws a dialog or menu over the bottom of the underlying screen, which then ignores the mouse. */
   const over = (
     state: UiState,
     lines: readonly string[],
@@ -72,7 +72,7 @@ export function bodyOf(model: Model, body: Body): Drawn {
       return over(beneathActions(model.state), panel.lines, { lines: panel.all, page: panel.page }, panel.choiceAt);
     }
     case 'log':
-      // Logs are those of now, also where they are opened at the moment that shows.
+      // Logs always use the real clock, even when they are opened at a past moment.
       return model.logs?.screen(top, { ...model, now: model.clock ?? model.now }, body) ?? beneath();
     case 'confirm':
     case 'heal':
@@ -101,5 +101,5 @@ export function bodyOf(model: Model, body: Body): Drawn {
   }
 }
 
-/** Lines of a menu of actions: over it the stack stays in sight. */
+/** Maximum height of the actions menu, so that the stack stays visible above it. */
 const mostMenu = 22;

@@ -9,7 +9,7 @@ type Seen = Pick<View, 'snapshot' | 'incidents'>;
 
 const minuteMs = 60_000;
 
-/** A line that opens the graphs of an incident's time, where observe runs. */
+/** Turns a line into a hyperlink to the graphs for the incident's period, if the `observe` services are running. */
 export function incidentLinked(
   spans: Spans,
   view: Seen | null,
@@ -23,12 +23,12 @@ export function incidentLinked(
     graphs.by === 'grafana'
       ? `d/paws-${dashboardOf(incident.system)}?from=${from}&to=${to}`
       : graphPath(incident.system, from, to);
-  // A recording may be anybody's.
+  // The port may come from an untrusted recording, so force it to a number.
   const link = `http://127.0.0.1:${Number(graphs.port)}/${path}`;
   return spans.map((one) => (/\w/.test(one.text) && one.style === 'plain' ? { ...one, link } : one));
 }
 
-/** The same for a reason: its incident's time, else the last minutes. */
+/** Links a verdict reason to the graphs for its open incident, or else for the last ten minutes. */
 export function reasonLinked(spans: Spans, view: Seen | null, { system }: Reason): Spans {
   const open = view?.incidents.findLast((incident) => incident.open.includes(system));
   return incidentLinked(
@@ -38,17 +38,17 @@ export function reasonLinked(spans: Spans, view: Seen | null, { system }: Reason
   );
 }
 
-/** A link that changed with every frame would be sent with every frame. */
+/** Rounds down to the minute. A link that changed on every frame would be resent to the terminal on every frame. */
 const minuteOf = (at: number): number => at - (at % minuteMs);
 
-/** As the files in compose/grafana/dashboards are called. */
+/** Returns the dashboard name, matching the file names in compose/grafana/dashboards. */
 function dashboardOf(part: Part): string {
   if (part === 'engine') return 'overview';
   if (part === 'containers') return 'application';
   return takesWrites(part) ? part : (servedBy(part) ?? 'proxies');
 }
 
-/** Debian's Prometheus has the classic pages only; their times are UTC. */
+/** Builds a Prometheus graph path. Debian's Prometheus only has the classic UI, which takes times in UTC. */
 function graphPath(part: Part, from: number, to: number): string {
   const expr =
     part === 'engine' || part === 'containers' ? 'paws_top_stack_verdict' : `paws_top_verdict{system="${part}"}`;

@@ -3,7 +3,7 @@ import { fill } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
 import type { Model } from './screen.ts';
 
-/** A menu over the bottom of the screen: its lines, how many choices it has, and which of them a line is. */
+/** A menu at the bottom of the screen: its lines, the number of choices, and a lookup from line to choice. */
 export type Menu = {
   readonly lines: readonly string[];
   readonly choices: number;
@@ -30,7 +30,7 @@ export function menuOf(
         : `  ${paintBoth(left, right, inner, theme)}  `,
     );
   const rule = theme.paint.faint('─'.repeat(columns));
-  // That there are more is said, where no row shows it.
+  // Show the visible range when some rows do not fit.
   const corner = rows.length > height ? [span(`${top + 1}–${top + height} of ${rows.length}`, 'faint')] : [];
   const none = `  ${paintLine([span(empty, 'faint')], inner, theme)}  `;
   return {
@@ -40,14 +40,14 @@ export function menuOf(
   };
 }
 
-/** Both ends of a line; where there is no room for both the left one is cut, since the right one is short: a key, a state. */
+/** Paints a left and a right part. If both do not fit, the left is truncated; the right is a short key or state. */
 function paintBoth(left: Spans, right: Spans, columns: number, theme: Theme): string {
   const end = spansWidth(right);
   const gap = end === 0 ? 0 : 1;
   return paintLine(left, Math.max(0, columns - end - gap), theme) + ' '.repeat(gap) + paintLine(right, end, theme);
 }
 
-/** The same as one plain text, for the selection. */
+/** Joins the left and right parts as unstyled text, for the selected row. */
 function joined(left: Spans, right: Spans, columns: number): string {
   const text = (spans: Spans) => spans.map((part) => part.text).join('');
   const end = text(right);

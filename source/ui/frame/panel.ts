@@ -2,7 +2,7 @@ import { plural } from '../../base/format.ts';
 import { hung, paintEnds, paintLine, paintPicked, type Spans, span } from '../../text/spans.ts';
 import type { Model } from './screen.ts';
 
-/** A panel over the bottom of the screen: its lines, and what the reducer must know to scroll in it. */
+/** A panel at the bottom of the screen: its lines, and the sizes that the reducer needs for scrolling. */
 export type Panel = {
   readonly lines: readonly string[];
   readonly all: number;
@@ -10,27 +10,27 @@ export type Panel = {
   readonly choiceAt: (line: number) => number | null;
 };
 
-/** `choice`: which one it is, where it is one to choose. */
+/** `choice` is the index of the choice on this line, if the line is selectable. */
 export type PanelLine = { readonly spans: Spans; readonly picked?: boolean; readonly choice?: number };
 
 type Content = {
   readonly title: Spans;
-  /** What scrolls where there is not room for all of it. */
+  /** The body, which scrolls if it does not fit. */
   readonly text: readonly PanelLine[];
-  /** The first line of the text to show; null: its end. */
+  /** Index of the first body line to show, or null to show the end. */
   readonly top: number | null;
-  /** What stays in sight under it, whatever the height: what is asked, what came of it. */
+  /** Lines that stay visible below the body at any height, such as a prompt or a result. */
   readonly foot: readonly PanelLine[];
 };
 
-/** Title, text and foot in at most `room` lines; of a text that does not fit the part from `top` on. */
+/** Draws the title, body and footer in at most `room` lines. A body that does not fit is shown from `top`. */
 export function panelOf({ title, text, top, foot }: Content, { columns, theme }: Model, room: number): Panel {
   const inner = columns - 4;
   const page = Math.max(1, room - 2 - foot.length);
   const last = Math.max(0, text.length - page);
   const from = Math.min(top ?? last, last);
   const hidden = text.length - page;
-  // A blank sets off what is asked, where there is room for it.
+  // Separate the footer from the body with a blank line if there is room.
   const gap: readonly PanelLine[] = foot.length > 0 && text.length > 0 && hidden < 0 ? [{ spans: [] }] : [];
   const shown = [...text.slice(from, from + page), ...gap, ...foot].slice(-Math.max(1, room - 2));
   const corner =
@@ -50,6 +50,6 @@ export function panelOf({ title, text, top, foot }: Content, { columns, theme }:
   };
 }
 
-/** A sentence over as many lines as it takes, after a mark. */
+/** Wraps text into panel lines, with a leading mark and a hanging indent. */
 export const marked = (mark: Spans, text: string, columns: number): readonly PanelLine[] =>
   hung([...mark, span(' ')], text, columns).map((spans) => ({ spans }));

@@ -1,24 +1,24 @@
 import type { Spans } from '../../text/spans.ts';
 import type { Section } from '../../text/table.ts';
 
-/** Lines of tables with their headings, without the gaps between them. */
+/** Counts the lines of the tables, including headings but not the gaps between tables. */
 export const linesOf = (sections: readonly Section[]): number =>
   sections.reduce((sum, part) => sum + part.keys.length + (part.headed ? 1 : 0), 0);
 
 type Row = { readonly key: string | null; readonly spans: Spans };
 
-/** The lines of all tables of a pane, one after the other, each made only when asked for. */
+/** The lines of all tables in a pane, in order. Each line is built on demand. */
 type Rows = {
   readonly amount: number;
   at(line: number): Row;
-  /** The line of a key; -1: there is none. */
+  /** Returns the line index of a row key, or -1 if there is none. */
   lineOf(key: string | undefined): number;
-  /** Rows, without headings and gaps, above a line. */
+  /** Counts the data rows above a line, excluding headings and gaps. */
   before(line: number): number;
 };
 
 export function rowsOf(sections: readonly Section[], columns: number, lines: number): Rows {
-  // Two tables stand apart where there is room; where there is none, the second does without its heading.
+  // Tables are separated by a gap if there is room. If even the rows do not fit, later tables lose their headings.
   const spare = lines - linesOf(sections);
   let amount = 0;
   const parts = sections.map((section, index) => {
@@ -50,7 +50,7 @@ export function rowsOf(sections: readonly Section[], columns: number, lines: num
   };
 }
 
-/** The rows that fit: the first ones as long as the selection is among them, else around it; the first heading stays in sight. */
+/** Returns the rows that fit: the first page if it has the selection, else a page around it. The first heading is pinned. */
 export function windowOf(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
   const range = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from) }, (_, index) => rows.at(from + index));

@@ -8,66 +8,66 @@ import type { Theme } from '../../text/theme.ts';
 import type { Shown, UiState } from '../layers.ts';
 import type { LogsModel } from '../logs/log-types.ts';
 
-/** What the first frame does without; null: it is not there yet. */
+/** Code that is loaded lazily, after the first frame. Each field is null until it is loaded. */
 export type Loaded = {
-  /** Draws what lies over the overview. */
+  /** Draws the layers above the overview. */
   readonly layered: ((model: Model, body: Body) => Drawn) | null;
   readonly logs: LogsModel | null;
 };
 
-/** Everything a frame is drawn from: the same values give the same lines. */
+/** All input needed to draw a frame. The same model always produces the same lines. */
 export type Model = Loaded & {
-  /** What was seen last, or what is held; null until there is something. */
+  /** The latest view, or the frozen one while the screen is held. Null until the first view arrives. */
   readonly view: View | null;
   readonly state: UiState;
   readonly columns: number;
   readonly rows: number;
-  /** The moment that shows, epoch ms: ages and uptimes are those of it. */
+  /** The displayed moment (epoch ms). Ages and uptimes are relative to it. */
   readonly now: number;
-  /** What the clock says, epoch ms; left out: the same. */
+  /** The real time (epoch ms). Defaults to `now`. */
   readonly clock?: number;
-  /** null: it is no recording that shows. */
+  /** Playback state, or null if no recording is being replayed. */
   readonly play?: PlayModel | null;
-  /** What a drill has measured in the recording that shows; null: none has. */
+  /** Returns the drill report of the recording being replayed, or null if there is none. */
   readonly measured?: () => DrillReport | null;
-  /** What is being recorded; null: nothing. */
+  /** The recording in progress, or null if there is none. */
   readonly recorded?: { readonly since: number; readonly bytes: number } | null;
   readonly refreshing: boolean;
   readonly readOnly: boolean;
   readonly theme: Theme;
-  /** Quitting waits for a drill to be healed, or for an action to reach a safe point. */
+  /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
   readonly leaving: boolean;
-  /** null: nothing can be broken from here. */
+  /** Null if drills are unavailable. */
   readonly drills: DrillsModel | null;
-  /** null: nothing can be changed from here. */
+  /** Null if actions are unavailable. */
   readonly actions: ActionsModel | null;
   readonly connections: readonly Connection[] | null;
   readonly doctor: Pick<Doctor, 'latest' | 'doing'> | null;
   readonly sessions?: SessionsSeen | null;
 };
 
-/** A recording as it plays. */
+/** The playback state of a recording. */
 export type PlayModel = Pick<Play, 'name' | 'speed'> & Position;
 
 export type DrillsModel = {
-  /** Every drill against what is seen, made only where it is shown; null: what can be broken is still being looked at. */
+  /** Plans every drill against the current view; called only when displayed. Null while prerequisites are being checked. */
   readonly plans: () => readonly DrillPlan[] | null;
   readonly progress: DrillProgress | null;
-  /** Applications that are asked all through one; left out: none. */
+  /** Returns the applications that are health-checked during a drill. Defaults to none. */
   readonly asks?: () => readonly string[];
-  /** Faults that are left from an earlier run. */
+  /** Unhealed faults left by an earlier run. */
   readonly journal: readonly JournalEntry[];
 };
 
 export type ActionsModel = {
-  /** Every action; asked only where a menu shows. */
+  /** Returns all actions. Called only while a menu is open. */
   readonly list: () => readonly Action[];
-  /** What runs, or has ended and is not yet dismissed. */
+  /** The action that is running, or that has ended and is not yet dismissed. */
   readonly progress: ActionProgress | null;
 };
 
-/** Painted lines, each as wide as the terminal, and what the reducer must know of them. */
+/** Rendered lines, each as wide as the terminal, and the layout information that the reducer needs. */
 export type Drawn = { readonly lines: readonly string[]; readonly shown: Shown };
 
-/** The part of a screen between header and footer. */
+/** The size of the area between header and footer. */
 export type Body = { readonly columns: number; readonly lines: number };

@@ -5,13 +5,13 @@ import { filterOf, nothingShown } from '../layers.ts';
 import { frameFor } from '../overview/layout.ts';
 import type { Body, Drawn, Model } from './screen.ts';
 
-/** Lines of which only those that show need to be made: an array, or what makes them on demand. */
+/** An array of lines, or an object that builds only the requested lines on demand. */
 export type Lines = { readonly length: number; slice(from: number, to: number): readonly Spans[] };
 
-/** Some of them that belong together, the last one not included. */
+/** A range of lines; `to` is exclusive. */
 export type Range = { readonly from: number; readonly to: number };
 
-/** A layer that is read by scrolling: all its lines, of which those from `top` on are shown; those in `picked` stand out. */
+/** Draws a scrollable layer starting at line `top`. The lines in `picked` are highlighted. */
 export function scrolled(
   title: Spans,
   lines: Lines,
@@ -43,7 +43,7 @@ export function scrolled(
       ...nothingShown,
       lines: lines.length,
       page: Math.max(1, inside.lines),
-      // Below the title; what can be chosen among the lines is for the layer to say.
+      // Maps a row below the title to a line index. The layer decides which lines are selectable.
       spotAt: (row) => ({ pane: null, index: row > 0 && row <= shown.length ? from + row - 1 : null }),
     },
   };

@@ -3,13 +3,13 @@ import { type Spans, span } from '../../text/spans.ts';
 import { clean } from '../../text/text.ts';
 import { clock } from '../overview/timeline.ts';
 
-/** Where in time the screen stands, and what is being recorded: what the header says of it. */
+/** The displayed time and the recording state, as shown in the header. */
 export type TimeMarks = {
-  /** The moment that shows, epoch ms. */
+  /** The displayed moment (epoch ms). */
   readonly at: number;
-  /** What the clock says, epoch ms. */
+  /** The real time (epoch ms). */
   readonly clock: number;
-  /** Whether that moment is the past of a stack that goes on. */
+  /** Whether the displayed moment is in the history of a live stack. */
   readonly past: boolean;
   readonly play: {
     readonly name: string;
@@ -20,12 +20,12 @@ export type TimeMarks = {
   readonly recorded: { readonly since: number; readonly bytes: number } | null;
 };
 
-/** That it is not now that shows, the longer wording first; empty: it is. */
+/** Returns the PAST or REPLAY indicator as alternative wordings, longest first. Empty in the live view. */
 export function pastMarks({ at, clock: now, past, play }: TimeMarks): readonly Spans[] {
   if (play !== null) {
     const { range, moves } = play;
     const stands = range !== null && at >= range.to ? ' ended' : ' stopped';
-    // How fast it would go on is told where that is not as it was.
+    // When playback is stopped, show the speed only if it is not 1x.
     const pace = moves || play.speed !== 1 ? ` ${play.speed}x` : '';
     const going: Spans = [...(moves ? [] : [span(stands, 'strong')]), span(pace)];
     const brief: Spans = [span(' REPLAY ', 'picked'), ...going];
@@ -39,14 +39,14 @@ export function pastMarks({ at, clock: now, past, play }: TimeMarks): readonly S
   return [[mark, span(` −${elapsed(now - at)}`)], [mark]];
 }
 
-/** What is being recorded, the longer wording first; empty: nothing. */
+/** Returns the REC indicator as alternative wordings, longest first. Empty if not recording. */
 export function recordMarks({ clock: now, recorded }: TimeMarks): readonly Spans[] {
   if (recorded === null) return [];
   const brief: Spans = [span('●', 'bad'), span(' REC', 'strong')];
   return [[...brief, span(` ${duration(now - recorded.since)} ${bytes(recorded.bytes)}`)], brief];
 }
 
-/** The time of day where the moment that shows does not say it itself; of a recording of another day, the day too. */
+/** Returns the time of day, unless the PAST indicator shows it. A recording from another day also gets its date. */
 export function timeOfDay({ at, clock: now, past, play }: TimeMarks): Spans {
   if (past) return [];
   if (play === null) return [span(clock(now))];

@@ -7,7 +7,7 @@ import type { Mouse } from '../mouse.ts';
 import { clicked, focusedOn, wheeled } from '../state-mouse.ts';
 import type { Turns } from '../turns.ts';
 
-/** Lets the mouse select and scroll. It never does anything else: what acts are keys. */
+/** Lets the mouse select and scroll. It never triggers an action; only keys do. */
 export function useMouse(mouse: Mouse | null, { state, change, shown }: Ground, take: Turns['take']): void {
   const follow = useEffectEvent(({ row, column, turns }: MouseDeed) => {
     const now = shown();
@@ -19,7 +19,7 @@ export function useMouse(mouse: Mouse | null, { state, change, shown }: Ground, 
       return;
     }
     const next = focusedOn(before, spot, now);
-    // A pane of which only one line shows has nothing to scroll.
+    // A pane that is collapsed to one line has nothing to scroll.
     if (next !== before && spot.pane !== null && spot.summary) return;
     change(next);
     change(wheeled(next, turns, shown()));

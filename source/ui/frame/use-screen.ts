@@ -22,7 +22,7 @@ export type ScreenProps = Opened & {
   readonly lend: Lending['lend'];
 };
 
-/** The state, the frame that is drawn from it, and what features stand on. */
+/** Holds the UI state, draws the frame from it, and creates the context and effects of the features. */
 export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly Hands[]; drawn: Drawn } {
   const { monitor, means, readOnly, theme, clock, pace, lend } = props;
   const { drills, actions, connections, doctor, sessions, travel, reportAt, recording } = means;
@@ -33,7 +33,7 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
   const { columns, rows } = useWindowSize();
   const { suspendTerminal } = useApp();
   const store = travel?.store ?? monitor.store;
-  // A step is told by the store before the state knows of it.
+  // The store reports a step in time before the UI state is updated, so apply the position here.
   const state = placedAt(kept, pastOf(travel));
   const view = useView(store, state.holding);
   useTick(clock, store);
@@ -67,7 +67,7 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
     sessions: sessions?.latest.get() ?? null,
   });
   const drawn = draw(modelOf(state));
-  // What the keys act on. Keys that arrive in one burst each act on what the one before has left, drawn or not.
+  // The frame that keys act on. In a burst of keys, each sees the result of the previous one, even if not yet drawn.
   const frame = useRef({ state: kept, shown: drawn.shown, view, modelOf });
   frame.current = { state: kept, shown: drawn.shown, view, modelOf };
 
@@ -77,7 +77,7 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
         const { modelOf: model } = frame.current;
         frame.current = { ...frame.current, state: latest.current, shown: draw(model(latest.current)).shown };
       }
-      // A drill or an action may have begun or ended since that was drawn.
+      // A drill or an action may have started or ended since the frame was drawn.
       return {
         ...frame.current.shown,
         drill: drillStage(drills?.progress.get() ?? null),
@@ -115,8 +115,8 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
 }
 
 /**
- * What lies over the overview is drawn by what is loaded behind the first frame. A key that comes before it waits, but for
- * those that leave.
+ * Loads the code that draws layers in the background, after the first frame. Keys pressed before it is loaded wait for
+ * it, except the quit keys.
  */
 function layeredHand({ loaded }: Ground): Hands {
   let loading: Promise<void> | null = null;
@@ -136,7 +136,7 @@ function layeredHand({ loaded }: Ground): Hands {
     },
     begin() {
       loading = load();
-      loading.catch(() => {}); // the first key tries again, and says why
+      loading.catch(() => {}); // the first key press retries and reports the error
       return undefined;
     },
   };

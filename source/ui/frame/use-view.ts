@@ -1,7 +1,7 @@
 import { useEffect, useReducer, useRef, useSyncExternalStore } from 'react';
 import type { Store, View } from '../../monitor/types.ts';
 
-/** The latest view, or while holding the one that was latest when holding began. */
+/** Returns the latest view or, while the screen is held, the view from when the hold began. */
 export function useView(store: Store, holding: boolean): View | null {
   const latest = useSyncExternalStore(store.subscribe, store.get);
   const held = useRef<View | null>(null);
@@ -9,10 +9,10 @@ export function useView(store: Store, holding: boolean): View | null {
   return held.current ?? latest;
 }
 
-/** Everything in a view is a value but its history, which goes on. */
+/** Freezes a view. Only its history keeps growing; everything else is immutable. */
 const still = (view: View): View => ({ ...view, history: view.history.until(view.snapshot.at) });
 
-/** What a clock is, so that tests have their own. */
+/** The time source and timers, injectable for tests. */
 export type Clock = { now(): number; after(ms: number, callback: () => void): () => void };
 
 export const systemClock: Clock = {
@@ -24,9 +24,8 @@ export const systemClock: Clock = {
 };
 
 /**
- * Draws again when nothing has made it draw for more than a second: ages and the clock go on while the store is silent,
- * from then on with the full seconds. While it speaks once a second this never fires, so that there is one frame a second
- * and not two.
+ * Redraws on every full second once the store has been silent for over a second, so that ages and the clock keep
+ * running. While the store updates every second this never fires, so there is one frame per second, not two.
  */
 export function useTick(clock: Clock, store: Store): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);

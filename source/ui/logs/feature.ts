@@ -7,7 +7,7 @@ import { useLogFrames, useSearchAnswer } from './use-log-frames.ts';
 
 const inLogs: Key<LogIntent> = { there: ({ logs }) => logs, enabled: isLogEnabled, reduce: reduceLog };
 
-/** Logs of the selection, or of all. */
+/** Shows the logs of the selected service, or of all services. */
 export const logsFeature: Feature = {
   keys: {
     'log-hit': inLogs,
@@ -42,7 +42,7 @@ export const logsFeature: Feature = {
   hands: (ground) => {
     const { means, clock, pace, redraw, state, shown, loaded } = ground;
     let effects: LogEffects | null = null;
-    // Lines of the moment that a log was opened for come bit by bit.
+    // The lines for the requested time load gradually, so the jump is retried.
     const reachGoal = (): void => {
       if (state().logGoal !== null) effects?.reach(shown());
     };

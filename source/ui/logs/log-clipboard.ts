@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** The most base64 that terminals take in one OSC 52: xterm's and hterm's 100 000 bytes, and less where others count more. */
+/** Maximum base64 length of one OSC 52 sequence. xterm and hterm allow 100 000 bytes; this leaves a margin for others. */
 const mostBase64 = 74_000;
 
-/** What of these lines fits into a clipboard: whole lines as long as they fit, of a longer first one its beginning. */
+/** Returns as many whole lines as fit in the clipboard. If even the first line is too long, it is truncated. */
 export function clippingOf(lines: readonly string[]): {
   readonly text: string;
   readonly lines: number;
@@ -23,7 +23,7 @@ export function clippingOf(lines: readonly string[]): {
   const [first = ''] = lines;
   if (kept.length > 0 || lines.length === 0)
     return { text: kept.join('\n'), lines: kept.length, cut: kept.length < lines.length };
-  // Whatever the cut splits at its end is no character any more.
+  // Drop a multi-byte character that the truncation split.
   const text = Buffer.from(first)
     .subarray(0, most)
     .toString()
@@ -31,14 +31,14 @@ export function clippingOf(lines: readonly string[]): {
   return { text, lines: 1, cut: true };
 }
 
-/** What sets the clipboard of the terminal at the other end, also over SSH (OSC 52; xterm's ctlseqs). */
+/** Builds the sequence that sets the user's terminal clipboard, even over SSH (OSC 52; see xterm's ctlseqs). */
 export const clipboardSequence = (text: string, env: Env): string =>
   passedOn(`\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`, env);
 
 /**
- * A sequence for the terminal at the other end. Inside tmux it is said twice, since tmux listens to the one (to OSC 52 with
- * `set-clipboard on`) and passes on the other with `allow-passthrough on`, and before 3.3 always. GNU screen passes on what
- * is wrapped, in pieces shorter than its limit of 768 bytes.
+ * Wraps a sequence so that it reaches the outer terminal through a multiplexer. In tmux it is sent twice: tmux handles
+ * the plain form (OSC 52 needs `set-clipboard on`) and forwards the wrapped form (with `allow-passthrough on`; always
+ * before 3.3). GNU screen forwards wrapped chunks shorter than its limit of 768 bytes.
  */
 export function passedOn(plain: string, env: Env): string {
   if (env.TMUX || env.TERM?.startsWith('tmux')) return `${plain}\x1bPtmux;\x1b${plain}\x1b\\`;
@@ -48,15 +48,15 @@ export function passedOn(plain: string, env: Env): string {
 }
 
 /**
- * Sets the clipboard of the terminal. Inside tmux by tmux itself, which does it whatever its options are (tried with 3.3: by
- * default it takes neither sequence from a program); where that fails, and everywhere else, by OSC 52.
+ * Sets the terminal's clipboard. Inside tmux it runs tmux itself, which works regardless of options (by default, 3.3
+ * accepts neither sequence from a program). If that fails, or outside tmux, it uses OSC 52.
  */
 export async function setClipboard(text: string, env: Env, write: (sequence: string) => void): Promise<void> {
   if (env.TMUX && (await loadBuffer(text, env))) return;
   write(clipboardSequence(text, env));
 }
 
-/** `-w`, since tmux 3.2: to the clipboard too. Resolves with whether it was done, within a second. */
+/** Runs `tmux load-buffer -w` (tmux 3.2+), which also sets the clipboard. Resolves to whether it succeeded within 1 s. */
 function loadBuffer(text: string, env: Env): Promise<boolean> {
   return new Promise((resolve) => {
     const tmux = spawn('tmux', ['load-buffer', '-w', '-'], {
@@ -66,7 +66,7 @@ function loadBuffer(text: string, env: Env): Promise<boolean> {
     });
     tmux.on('error', () => resolve(false));
     tmux.on('close', (code) => resolve(code === 0));
-    // It may be gone before it has read.
+    // tmux may exit before reading its input.
     tmux.stdin.on('error', () => {});
     tmux.stdin.end(text);
   });

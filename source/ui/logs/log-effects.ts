@@ -32,14 +32,14 @@ type Surroundings = {
   readonly change: (next: UiState) => void;
   /** Epoch ms. */
   readonly now: () => number;
-  /** To the terminal, past what draws. */
+  /** Writes directly to the terminal, bypassing the renderer. */
   readonly write: (sequence: string) => void;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Where files are put whose names are no whole paths. */
+  /** The directory that relative file paths are resolved against. */
   readonly folder?: () => string;
 };
 
-/** It may have been removed meanwhile. */
+/** Returns the working directory, or the temporary directory if it has been deleted. */
 function currentFolder(): string {
   try {
     return process.cwd();
@@ -50,11 +50,11 @@ function currentFolder(): string {
 
 export type LogEffects = ReturnType<typeof logEffects>;
 
-/** What the keys of logs do to the world; what they do to the screen is the reducer's business. */
+/** Side effects of the log keys. The reducer handles their effect on the screen. */
 export function logEffects({ logs, view, state, change, now, write, env, folder = currentFolder }: Surroundings) {
   const say = (text: string): void => change(told(state(), text));
 
-  /** The lines that are marked and still kept, in their order; without any, null. */
+  /** Returns the marked lines that are still in the buffer, in log order. Null if no line is marked. */
   const markedLines = (known: Logs): readonly LineId[] | null => {
     const marked = logOf(state())?.marked ?? [];
     if (marked.length === 0) return null;
@@ -112,14 +112,14 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     change(arrived(closeTop(state()), moment.ms, shown.log));
   };
 
-  /** The log at a moment, as far as its lines go. */
+  /** Scrolls the log to a time, or as close to it as the buffered lines allow. */
   const arrived = (before: UiState, ms: number, shown: LogShown): UiState => {
     const line = shown.at(ms);
     if (line === null) return told(before, `nothing is kept from ${clock(ms)} on`);
     return withLog({ ...atLine(before, line, shown), logGoal: null }, { said: beginsLater(shown, ms) });
   };
 
-  /** Why not what was meant is seen but the oldest line; null: it is seen. */
+  /** Returns a message if the buffer starts after the requested time, otherwise null. */
   const beginsLater = (shown: LogShown, ms: number): string | null => {
     const first = shown.first();
     const oldest = first === null ? null : shown.ms(first);
@@ -142,7 +142,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
   return {
     model: logsModel(logs),
 
-    /** A key that does something to the world; false: the reducer has it. */
+    /** Handles a key that has side effects. Returns false to leave the key to the reducer. */
     perform(intent: Intent, shown: Shown): boolean {
       const top = state().layers.at(-1);
       switch (intent.ui) {
@@ -194,8 +194,8 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     },
 
     /**
-     * What has to follow a change: streams follow the services that are shown, and none while the log is closed; the search
-     * goes along with what is typed. Returns the state to be.
+     * Reacts to a state change: streams only the visible services (none while the log is closed) and keeps the search
+     * in sync with the typed text. Returns the state to store.
      */
     follow(before: UiState, after: UiState): UiState {
       const [was, is] = [logOf(before), logOf(after)];
@@ -211,7 +211,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
       return stopped ? withLog(after, { pausedAt: logs.buffer.counts.added }) : after;
     },
 
-    /** The log at the moment it was opened for, as soon as its lines are there. To be called while there is such a moment. */
+    /** Scrolls the log to the time in `logGoal` once its lines have loaded. Call it for as long as `logGoal` is set. */
     reach(shown: Shown): void {
       const [goal, log] = [state().logGoal, logOf(state())];
       if (goal === null || log === null || shown.log === null) return;
@@ -220,7 +220,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
       const states = logs.following.sources
         .filter(({ source }) => isSelected(source, services))
         .map((source) => source.state);
-      // Until then more may come that is older than what there is.
+      // Until the backlog has been read, older lines may still arrive.
       const done = states.includes('following') && !states.includes('reading');
       if (line === null) {
         if (done) change({ ...state(), logGoal: null });
@@ -228,7 +228,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
       }
       const moved = log.cursor === null || !sameLine(log.cursor, line);
       if (!moved && !done) return;
-      // What was read until now is nothing new.
+      // The lines read so far do not count as new.
       const next = withLog(moved ? atLine(state(), line, shown.log) : state(), {
         pausedAt: logs.buffer.counts.added,
         said: done ? beginsLater(shown.log, goal) : null,

@@ -9,25 +9,25 @@ import type { Style, Theme } from '../../text/theme.ts';
 import type { Painter } from './log-painter.ts';
 import type { Stamps } from './log-stamp.ts';
 
-/** What stands before the text of lines: mark, time, service, level; each with the blank after it. */
+/** The columns before a line's text: mark, time, service and level, including the spaces between them. */
 export type Gutter = {
   readonly columns: number;
   readonly stamps: Stamps;
-  /** Columns for the service; 0: it is not shown. */
+  /** Width of the service column; 0 if it is hidden. */
   readonly service: number;
   readonly nameOf: (source: number) => string;
-  /** How a name is told from the others; where there are none it needs no colour, which in a flood is a tenth of all bytes. */
+  /** Returns a service's colour. A single service gets none, which saves a tenth of the output bytes under heavy logging. */
   readonly hueOf: (name: string) => Style;
 };
 
-/** A long replica's name is cut before its number, which is all that distinguishes it. */
+/** Truncates a long replica name but keeps its trailing number, the only part that distinguishes it. */
 function gutterName(source: Source, columns: number): string {
   const name = clean(sourceName(source));
   const number = source.replica === undefined ? undefined : /[-_.]\d+$/.exec(name)?.[0];
   return number === undefined ? name : cut(name.slice(0, -number.length), columns - number.length) + number;
 }
 
-/** The gutter for these sources; its service column is as wide as their names, within reason. */
+/** Builds the gutter for these sources. The service column fits their names, up to a limit. */
 export function gutterFor(sources: readonly Source[], stamps: Stamps, columns: number): Gutter {
   const most = columns >= 100 ? 16 : columns >= 76 ? 11 : 9;
   const names = new Map(sources.map((source) => [source.index, gutterName(source, most)]));
@@ -44,7 +44,7 @@ export function gutterFor(sources: readonly Source[], stamps: Stamps, columns: n
   };
 }
 
-/** Letters, so that a level is never told by colour alone; what is not worse than usual has none. */
+/** Levels are shown as letters so that colour is never the only cue. Levels below warning have no letter. */
 const levelLetters: Readonly<Partial<Record<Level, Span>>> = {
   warning: span('W', 'warning'),
   error: span('E', 'bad'),
@@ -53,14 +53,14 @@ const levelLetters: Readonly<Partial<Record<Level, Span>>> = {
 
 export type LineFlags = {
   readonly marked: boolean;
-  /** It matches what is searched for. */
+  /** The line matches the search. */
   readonly hit: boolean;
   readonly cursor: boolean;
-  /** It is only there for the match that it stands beside. */
+  /** The line is shown only as context for a nearby match. */
   readonly context: boolean;
 };
 
-/** A line as rows, each exactly as wide as the gutter and the painter's columns together. */
+/** Renders a log line as rows, each exactly as wide as the gutter plus the painter's columns. */
 export function lineRows(
   slot: number,
   flags: LineFlags,
@@ -85,7 +85,7 @@ export type LineParts = {
   readonly gutter: Gutter;
   readonly painter: Painter;
   readonly theme: Theme;
-  /** Of the whole row. */
+  /** Width of the whole row. */
   readonly columns: number;
 };
 
@@ -100,14 +100,14 @@ function gutterSpans(slot: number, flags: LineFlags, buffer: LogBuffer, gutter: 
   return [
     markSpan(flags),
     ...(stamps.columns > 0 ? [span(`${stamps.of(slot)} `, 'faint')] : []),
-    // Of an entry of many lines the first one stands out.
+    // In a multi-line entry, only the first line gets the service's colour.
     ...(service > 0 ? [span(fill(name, service), continues ? 'faint' : gutter.hueOf(name)), span(' ')] : []),
     letter ?? span(' '),
     span(' '),
   ];
 }
 
-/** A line of our own is a rule across the others: `redis1 ── restarted ────`; a marker is nobody's. */
+/** Draws a note added by paws-top as a horizontal rule: `redis1 ── restarted ────`. User markers have no service. */
 function noteRow(slot: number, flags: LineFlags, { buffer, gutter, theme, columns }: LineParts): string {
   const { stamps, service, nameOf } = gutter;
   const stamp = stamps.columns > 0 ? `${stamps.of(slot)} ` : '';

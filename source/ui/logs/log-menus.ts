@@ -10,7 +10,7 @@ import { logOf } from './state-logs.ts';
 export const togglesMenu = (layer: TogglesLayer, logs: Logs, model: Model, room: number): Menu =>
   layer.kind === 'log-levels' ? levelsMenu(layer, model, room) : servicesMenu(layer, logs, model, room);
 
-/** Levels to show or hide. */
+/** Draws the menu for showing or hiding log levels. */
 function levelsMenu(layer: TogglesLayer, model: Model, room: number): Menu {
   const on = logOf(model.state)?.levels ?? null;
   const rows = levels.map((level): [Spans, Spans] => [
@@ -21,7 +21,7 @@ function levelsMenu(layer: TogglesLayer, model: Model, room: number): Menu {
   return menuOf(titleOf('Levels', layer, alone), rows, layer.index, model, room, '');
 }
 
-/** Services to show or hide, with how each one's stream is. */
+/** Draws the menu for showing or hiding services, with the state of each service's log stream. */
 function servicesMenu(layer: TogglesLayer, logs: Logs, model: Model, room: number): Menu {
   const on = logOf(model.state)?.services ?? null;
   const names = servicesOf(logs);
@@ -31,7 +31,7 @@ function servicesMenu(layer: TogglesLayer, logs: Logs, model: Model, room: numbe
   }
   const told = (name: string) => {
     const state = states.get(name) ?? 'waiting';
-    // Of what is not followed nobody knows.
+    // The state of a service that is not being streamed is unknown.
     return state === 'waiting' && !(on === null || on.includes(name)) ? '' : words[state];
   };
   const rows = names.map((name): [Spans, Spans] => [
@@ -42,7 +42,7 @@ function servicesMenu(layer: TogglesLayer, logs: Logs, model: Model, room: numbe
   return menuOf(titleOf('Services', layer, alone), rows, layer.index, model, room, 'no container is known yet');
 }
 
-/** Services of all sources that are known, by name. */
+/** Returns the sorted service names of all known log sources. */
 export const servicesOf = ({ following }: Logs): readonly string[] =>
   [...new Set(following.sources.map(({ source }) => sourceName(source)))].sort((a, b) =>
     a.localeCompare(b, 'en', { numeric: true }),

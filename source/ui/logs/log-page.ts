@@ -2,15 +2,15 @@ import type { LogBuffer } from '../../logs/types.ts';
 import type { LogLayer } from './log-types.ts';
 import type { LogWindow, Walk } from './log-window.ts';
 
-/** Slots on screen, the oldest first, and how many rows of the first one are above the screen. */
+/** The visible buffer slots, oldest first, and how many rows of the first line are scrolled off the top. */
 export type Page = { readonly slots: readonly number[]; readonly above: number; readonly cursor: number | null };
 
 const empty: Page = { slots: [], above: 0, cursor: null };
 
 /**
- * What fits on so many rows. Following, the newest is at the bottom; else the first line is the one that was, moved on as far
- * as it takes to show the cursor: by lines where that is near, else with the cursor in the middle. Only lines of the page,
- * and of the one between, are asked for their height.
+ * Returns the lines that fit in `rows`. In follow mode the newest line is at the bottom. Otherwise the page starts at
+ * the previous top line and scrolls just enough to show the cursor, or centres the cursor if it is far away. Heights
+ * are computed only for the lines on the page and up to one page beyond it.
  */
 export function pageOf(
   layer: Pick<LogLayer, 'cursor' | 'top'>,
@@ -21,7 +21,7 @@ export function pageOf(
 ): Page {
   const slotsOf = (positions: readonly number[]) => positions.map((position) => buffer.slotAt(position));
 
-  /** From a position back, until the rows are full. */
+  /** Collects lines backwards from a position until `room` rows are filled. */
   const back = (from: number, room: number): { readonly positions: number[]; readonly used: number } => {
     const positions: number[] = [];
     const next = window.walk(from, -1);
@@ -46,7 +46,7 @@ export function pageOf(
   if (cursor < 0) return empty;
   const cursorSlot = buffer.slotAt(cursor);
 
-  /** What a walk from a position on has met, and goes on to until the rows are full; what is left is filled from before it. */
+  /** Continues a forward walk until the page is full. Any remaining rows are filled with earlier lines. */
   const filled = (first: number, positions: number[], next: Walk, met: number): Page => {
     let used = met;
     while (used < rows) {

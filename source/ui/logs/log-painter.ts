@@ -7,20 +7,20 @@ import type { LogLook } from './log-types.ts';
 export type PainterOptions = {
   readonly look: LogLook;
   readonly theme: Theme;
-  /** Columns for text, and rows that one line may take at most. */
+  /** Columns available for text. `rows` is the maximum number of rows per log line. */
   readonly columns: number;
   readonly rows: number;
   readonly shift: number;
 };
 
-/** Texts of lines as painted rows. What did not change since the last frame is not made again. */
+/** Renders the text of log lines as styled rows. Unchanged lines are cached between frames. */
 export type Painter = {
   height(slot: number): number;
-  /** `base`: what has no style of its own. */
+  /** `base` is the style for text that has no style of its own. */
   rows(slot: number, base: Style): readonly string[];
-  /** Rows of the cursor's line. */
+  /** Renders the highlighted rows of the line under the cursor. */
   picked(slot: number): readonly string[];
-  /** Where the first match of a line is that matches; null: it shows, or is not known yet. */
+  /** Returns where a matching line's match is hidden. Null if it is visible or not known yet. */
   hidden(slot: number): 'left' | 'right' | 'raw' | null;
 };
 
@@ -30,7 +30,7 @@ type Kept = {
   readonly rows: readonly Row[];
   painted: { readonly base: Style; readonly rows: readonly string[] } | null;
 };
-/** Some pages: what scrolls by in a flood is of no use any more. */
+/** Cache size, a few pages' worth. Lines that scroll past under heavy logging are not needed again. */
 const mostKept = 400;
 
 type Cache = { readonly theme: Theme; readonly signature: string; readonly lines: Map<number, Kept> };
@@ -73,7 +73,7 @@ export function painterFor(buffer: LogBuffer, finder: Finder, options: PainterOp
       const rows = line.rows.map((row) =>
         paintRow(line.shown, row, { theme, base, marks: marks ?? [], picked: false }),
       );
-      // What is not known yet is asked for again with the next frame.
+      // Do not cache the rows while the match positions are unknown, so that the next frame retries.
       line.painted = marks === null ? null : { base, rows };
       return rows;
     },

@@ -2,33 +2,33 @@ import { count } from '../../base/format.ts';
 import { columnsIn, within } from '../../text/cells.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 
-/** How a part of a text looks; `codes`: as the line itself asked for, parameters of SGR. */
+/** A styled range of text. `codes` holds the SGR parameters from the log line's own escape sequences. */
 export type Run = { readonly from: number; readonly to: number; readonly style: Style | { readonly codes: string } };
 
-/** A line as far as it may show: countable, with runs in their order; what is in none of them is plain. */
+/** The displayable part of a line, with a measurable width. Runs are in order; text outside them is unstyled. */
 export type ShownText = {
   readonly text: string;
   readonly runs: readonly Run[];
-  /** Bytes of the line beyond the text. */
+  /** Number of bytes of the line that are not included in `text`. */
   readonly beyond: number;
 };
 
-/** A row of a line: which part of its text, after what and before what. */
+/** One screen row of a log line: a range of its text, with a prefix (`lead`) and a suffix (`hint`). */
 export type Row = {
   readonly from: number;
   readonly to: number;
   readonly lead: string;
   readonly hint: string;
-  /** Columns that are blank before the hint. */
+  /** Number of blank columns before the hint. */
   readonly blank: number;
 };
 
-/** Continuation rows stand a little to the right, so that they are not taken for lines. */
+/** Continuation rows are indented so that they are not mistaken for new lines. */
 const indent = '  ';
-/** Less than this beyond the edge is not worth telling how much it is. */
+/** The size of the hidden text is shown only from this many bytes up. */
 const worthTelling = 4096;
 
-/** `… 960 KB more`: how much of a line does not show. */
+/** Formats how much of a line is hidden: `… 960 KB more`. */
 const moreText = (bytes: number): string =>
   bytes < 1024
     ? `… ${count(bytes)} B more`
@@ -36,13 +36,13 @@ const moreText = (bytes: number): string =>
       ? `… ${count(bytes / 1024)} KB more`
       : `… ${(bytes / 1024 / 1024).toFixed(1)} MB more`;
 
-/** A line in one row, from a column on: ‹ and › tell that there is more on that side. */
+/** Lays out a line as one row, scrolled right by `shift` columns. ‹ and › indicate hidden text on that side. */
 export function shiftedRow(shown: ShownText, columns: number, shift: number): Row {
   const { text, beyond } = shown;
   const lead = shift > 0 ? '‹' : '';
   const skipped = shift > 0 ? within(text, 0, shift + 1) : { to: 0, used: 0 };
   const from = skipped.to;
-  // Half of a wide character is left blank.
+  // A wide character that would be cut in half is replaced by a blank.
   const gap = shift > 0 && from < text.length ? ' '.repeat(shift + 1 - skipped.used) : '';
   const room = columns - lead.length - gap.length;
   const whole = within(text, from, room);
@@ -53,12 +53,12 @@ export function shiftedRow(shown: ShownText, columns: number, shift: number): Ro
   const told = (hidden >= worthTelling || ends) && columns >= 40;
   const hint = told ? ` ${moreText(hidden)}` : '›';
   const part = within(text, from, room - hint.length);
-  // What was cut off is told right after the last of it.
+  // Reserve space at the end of the row for the hint about the hidden text.
   const blank = room - part.used - hint.length;
   return { from, to: part.to, lead: lead + gap, hint, blank };
 }
 
-/** A line in as many rows as it takes, at most so many; broken between words where there are any. */
+/** Wraps a line into at most `most` rows, breaking between words where possible. */
 export function wrappedRows(shown: ShownText, columns: number, most: number): readonly Row[] {
   const { text, beyond } = shown;
   const rows: Row[] = [];
@@ -74,7 +74,7 @@ export function wrappedRows(shown: ShownText, columns: number, most: number): re
       rows.push({ from, to, lead, hint: '', blank: room - used });
       if (isEnd) return rows;
       from = to;
-      // The blanks at which it was broken would only look like another indent.
+      // Skip the spaces at the break, which would look like extra indentation.
       if (text[to - 1] === ' ' || text[to] === ' ') while (text[from] === ' ' && from + 1 < text.length) from += 1;
       continue;
     }
@@ -86,7 +86,7 @@ export function wrappedRows(shown: ShownText, columns: number, most: number): re
   return rows;
 }
 
-/** After the last space, if that leaves no big hole. */
+/** Returns where to break a row: after the last space, unless that leaves a large gap. */
 function breakAt(text: string, from: number, to: number): number {
   const space = text.lastIndexOf(' ', to);
   return space > from + (to - from) * 0.7 ? Math.min(to, space + 1) : to;
@@ -94,15 +94,15 @@ function breakAt(text: string, from: number, to: number): number {
 
 export type RowPaint = {
   readonly theme: Theme;
-  /** What has no style of its own. */
+  /** The style for text that has no style of its own. */
   readonly base: Style;
-  /** `[from, to)` of what was searched for, in their order. */
+  /** The `[from, to)` ranges of the search matches, in order. */
   readonly marks: readonly (readonly [number, number])[];
-  /** The cursor's row: inverted, without other styles; there, what was searched for is not. */
+  /** The cursor row is inverted and has no other styles. Search matches in it are not inverted. */
   readonly picked: boolean;
 };
 
-/** A row in exactly as many columns as it was made for. */
+/** Renders a row at exactly the width it was laid out for. */
 export function paintRow({ text, runs }: ShownText, row: Row, { theme, base, marks, picked }: RowPaint): string {
   const { paint } = theme;
   const faint = picked ? paint.picked : paint.faint;

@@ -5,27 +5,27 @@ import { isoMoment, jsonLine } from '../../logs/json-line.ts';
 import { sourceName } from '../../logs/source-names.ts';
 import type { Level, LineKind, LogBuffer, Moment, Source } from '../../logs/types.ts';
 
-/** Keys wait no longer than this for a file. */
+/** The longest that saving may block the event loop, and so delay key presses. */
 const sliceMs = 4;
 const chunkBytes = 256 * 1024;
-/** Names that are tried before it is given up. */
+/** Maximum number of alternative file names to try. */
 const mostNames = 100;
 
-/** Lines apart from the buffer, where in a flood they would fall out while they are written. */
+/** A copy of lines from the buffer, which under heavy logging could evict them while they are being saved. */
 export type LinesCopy = { readonly lines: readonly LineCopy[]; readonly text: Buffer };
 type LineCopy = {
   readonly at: Moment;
   readonly kind: LineKind;
-  /** Only in what becomes JSON. */
+  /** Set only when saving as JSON. */
   readonly level: Level | null;
   readonly cut: number;
   readonly source: number;
-  /** Where its text stands. */
+  /** Start offset of the line in the copy's `text`. */
   readonly from: number;
   readonly to: number;
 };
 
-/** `paws-logs-20261123-210411.log` in the current folder, or where that can't be written to in the temporary one. */
+/** Suggests `paws-logs-20261123-210411.log` in `folder`, or in the temporary directory if `folder` is not writable. */
 export function proposedPath(now: number, folder: string, temporary: string): string {
   const date = new Date(now);
   const two = (value: number) => String(value).padStart(2, '0');
@@ -43,14 +43,14 @@ function isWritable(folder: string): boolean {
   }
 }
 
-/** What was typed as an absolute path; `~` is the home folder. */
+/** Resolves a typed path to an absolute one, expanding `~` to the home directory. */
 export function pathOf(typed: string, folder: string, home: string): string {
   const text = typed.trim();
   if (text === '~' || text.startsWith('~/')) return join(home, text.slice(1));
   return isAbsolute(text) ? text : join(folder, text);
 }
 
-/** What these slots hold now, for a file of this name: 100,000 lines in some 30 ms, all at once, so that none is missing. */
+/** Copies these slots for saving to `path`. It is synchronous so that no line is evicted (100,000 lines take about 30 ms). */
 export function copyLines(slots: Int32Array | readonly number[], buffer: LogBuffer, path: string): LinesCopy {
   const levels = isJson(path);
   let length = 0;
@@ -77,9 +77,9 @@ export function copyLines(slots: Int32Array | readonly number[], buffer: LogBuff
 const isJson = (path: string): boolean => /\.(json|jsonl|ndjson)$/.test(path);
 
 /**
- * Writes lines to a file of its own that only its owner can read, in slices of a few ms; JSON, one object a line, where the
- * name ends in `.json`. A file that exists is left as it is: the name gets a number. Resolves with the path. Throws what the
- * file system says.
+ * Writes lines to a new file that only its owner can read, yielding every few ms. A name ending in `.json` gets one
+ * JSON object per line. An existing file is never overwritten; a number is added to the name instead. Resolves with the
+ * path used. Throws file system errors.
  */
 export async function saveLines(path: string, { lines, text }: LinesCopy, sources: readonly Source[]): Promise<string> {
   const { file, path: opened } = await create(path);
@@ -96,7 +96,7 @@ export async function saveLines(path: string, { lines, text }: LinesCopy, source
         chunk.push(written);
         size += written.length;
       }
-      // Unlike write, all of it or an error: a disk may take a part.
+      // Unlike `write`, `appendFile` writes everything or throws; it never does a partial write silently.
       await file.appendFile(Buffer.concat(chunk));
     }
   } finally {
@@ -121,7 +121,7 @@ async function create(path: string): Promise<{ file: FileHandle; path: string }>
 
 const newline = Buffer.from('\n');
 
-/** `2026-11-23T21:04:11.123456789Z etcd1 | text`, the text as it was written. */
+/** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`, with its original text. */
 function plainOf({ at, cut }: LineCopy, text: Buffer, source: Source | null): Buffer {
   const before = `${isoMoment(at)} ${source === null ? '-' : sourceName(source)} | `;
   const after = cut > 0 ? Buffer.from(` … ${cut} bytes left out\n`) : newline;
@@ -131,7 +131,7 @@ function plainOf({ at, cut }: LineCopy, text: Buffer, source: Source | null): Bu
 const jsonOf = (line: LineCopy, text: Buffer, source: Source | null): Buffer =>
   Buffer.from(`${JSON.stringify(jsonLine({ ...line, text: text.toString() }, source))}\n`);
 
-/** Why nothing was saved, as a sentence. */
+/** Returns the error message for a failed save. */
 export function savingFailed(error: unknown, path: string): string {
   const code = (error as NodeJS.ErrnoException | null)?.code ?? '';
   const why = reasons[code] ?? (error instanceof Error ? error.message : String(error));

@@ -3,13 +3,13 @@ import type { LogBuffer } from '../../logs/types.ts';
 import { clock } from '../overview/timeline.ts';
 import type { StampStyle } from './log-types.ts';
 
-/** How time is written in front of lines, and how many columns it takes. */
+/** Formats the timestamp before each line and gives its width in columns. */
 export type Stamps = { readonly columns: number; readonly of: (slot: number) => string };
 
 /**
- * Stamps of a style in local time, shorter where a terminal is narrow. Relative ones are counted from `from`, epoch ms:
- * from now on while the newest is followed, from the cursor's line on while reading, since that is what differences are
- * read from.
+ * Returns a local time formatter for a style, in a shorter form on narrow terminals. Relative timestamps count from
+ * `from` (epoch ms): the current time in follow mode, or the cursor's line when paused, so that intervals can be read
+ * off.
  */
 export function stampsFor(
   style: StampStyle,
@@ -40,7 +40,7 @@ export function stampsFor(
 const fraction = (ms: number): string => `.${String(ms % 1000).padStart(3, '0')}`;
 const day = (ms: number): string => secondsOf(ms).day;
 
-/** With microseconds: what happened first in two systems is often that close. */
+/** Includes microseconds, because events in two systems are often that close together. */
 function fullStamp(buffer: LogBuffer, slot: number): string {
   const ms = buffer.ms(slot);
   const micros = String(Math.floor(buffer.ns(slot) / 1000)).padStart(3, '0');
@@ -49,7 +49,7 @@ function fullStamp(buffer: LogBuffer, slot: number): string {
 
 type Second = { readonly at: number; readonly time: string; readonly day: string };
 
-/** Lines of one page are mostly of a few seconds, and local time is dear. */
+/** Cache of formatted seconds. A page usually spans a few seconds, and local time conversion is expensive. */
 const seconds: Second[] = [];
 
 function secondsOf(ms: number): Second {
@@ -68,11 +68,11 @@ function secondsOf(ms: number): Second {
   return written;
 }
 
-/** `-4.2 s`, `-12m`; to the millisecond where that is of use. Behind the moment it is counted from: `+0.412 s`. */
+/** Formats a relative time: `-4.2 s`, `-12m`, or `+0.412 s` after the reference. `exact` adds milliseconds. */
 function sinceText(ms: number, exact: boolean): string {
   if (ms === 0) return exact ? '0 s' : '-0.0 s';
   const size = Math.abs(ms);
-  // What is stamped a moment after now only tells of two clocks.
+  // A timestamp slightly in the future is only clock skew, so it gets no plus sign.
   const sign = ms > 0 && (exact || size > 1000) ? '+' : '-';
   if (size >= 600_000) return `${sign}${duration(size)}`;
   if (size >= 100_000) return `${sign}${(size / 1000).toFixed(exact ? 1 : 0)} s`;

@@ -5,25 +5,25 @@ import { understand } from '../../logs/understand.ts';
 import type { Run, ShownText } from './log-rows.ts';
 import type { LogLook } from './log-types.ts';
 
-/** Shorter lines are looked at whole: understanding needs their end too. */
+/** JSON lines up to this many bytes are decoded in full, because parsing needs the whole line. */
 const whole = 16_384;
 const brace = 0x7b;
-/** What PostgreSQL and Redis put before every line, the same all day: who wants it reads them raw. */
+/** Fields that PostgreSQL and Redis prefix to every line and that rarely change. Only raw mode shows them. */
 const ofEveryLine = new Set(['pid', 'role']);
 
 /**
- * What shows of a line within so many columns: its message, then its fields, or as it was written. Of a long line only the
- * beginning is decoded, so that it costs what shows of it.
+ * Returns the text to display within `columns`: the message followed by its fields, or the original text in raw mode.
+ * Only the start of a long line is decoded, so the cost depends on the visible part.
  */
 export function shownText(buffer: LogBuffer, slot: number, look: LogLook, columns: number): ShownText {
   const written = buffer.bytes(slot);
-  // Of a line that writes over itself, as progress does, a terminal shows the last state.
+  // If a line overwrites itself with carriage returns, like a progress bar, show its last state as a terminal would.
   const bytes = look.raw || written.length < 2 ? written : written.subarray(written.lastIndexOf(13, -2) + 1);
-  // A character may take four bytes, and escape codes some more that nobody sees.
+  // A character can take four bytes, and invisible escape codes take more.
   const enough = columns * 4 + 1024;
   const asObject = !look.raw && bytes[0] === brace && bytes.length <= whole;
   let end = asObject || bytes.length <= enough ? bytes.length : enough;
-  // Never within a character.
+  // Never cut inside a UTF-8 character.
   while (end < bytes.length && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
   const beyond = bytes.length - end + buffer.cut(slot);
   const line = bytes.toString('utf8', 0, end);
@@ -46,11 +46,11 @@ export function shownText(buffer: LogBuffer, slot: number, look: LogLook, column
 
 function fieldText(value: string, most: number): string {
   const text = harmless(value.length > most ? value.slice(0, most) : value);
-  // What is nested has brackets that hold it together.
+  // Nested values need no quotes, because their brackets delimit them.
   return text === '' || (text.includes(' ') && !/^[[{]/.test(text)) ? `"${text}"` : text;
 }
 
-/** Columns need to be counted only where there is a tab to fill. */
+/** Splits a line into sanitized, styled pieces. Columns are counted only if there is a tab to expand. */
 function piecesFor(line: string, keepColours: boolean, most: number): readonly Piece[] {
   if (line.includes('\t')) return harmlessPieces(line, keepColours, most);
   const text = line.endsWith('\r') ? line.slice(0, -1) : line;

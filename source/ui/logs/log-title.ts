@@ -6,15 +6,15 @@ import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { clean, cut } from '../../text/text.ts';
 import type { LogLayer, LogLook } from './log-types.ts';
 
-/** Where the page is: positions of its first and last line, of so many. */
+/** The positions of the first and last visible line, and the total number of lines. */
 export type Range = { readonly first: number; readonly last: number; readonly of: number };
 
-/** The names of services that may be followed, once each. */
+/** Returns the distinct service names of the sources. */
 const servicesOf = (sources: readonly SourceState[]): readonly string[] => [
   ...new Set(sources.map(({ source }) => sourceName(source))),
 ];
 
-/** Title and corner in at most so many columns together: which services, whether it follows, where it is. */
+/** Builds the title (services and follow state) and the corner text (position) to fit in `columns` together. */
 export function titleAndCorner(
   layer: LogLayer,
   logs: Logs,
@@ -41,7 +41,7 @@ export function titleAndCorner(
           ...lost.map((text) => `${count(range.last)} of ${count(range.of)}${text}`),
           ...(out === 0 ? [] : [`${count(range.last)} of ${count(range.of)}`]),
         ];
-  // The services give way before the figures do, and the figures before what is left of the services.
+  // Shorten the service list first, then the counts. Drop the counts before truncating the shortest service list.
   for (const corner of [...corners, ''])
     for (const title of titles)
       if (spansWidth(title) + corner.length + 4 <= columns)
@@ -49,7 +49,7 @@ export function titleAndCorner(
   return { title: titles.at(-1) ?? [], corner: [] };
 }
 
-/** `redis1, redis2`, `all 13 services`; the longest wording first. */
+/** Returns alternative wordings for the selected services, longest first: `redis1, redis2`, `all 13 services`. */
 function whoTexts(chosen: readonly string[] | null, known: readonly string[]): readonly string[] {
   if (chosen === null) return known.length === 1 ? [clean(known[0] ?? '')] : [`all ${plural(known.length, 'service')}`];
   const names = chosen.map((name) => clean(name));
@@ -62,7 +62,7 @@ function whoTexts(chosen: readonly string[] | null, known: readonly string[]): r
   ];
 }
 
-/** Levels as people say it: `warning and worse`, `only error`, `without debug`. */
+/** Describes a level filter: `warning and worse`, `only error`, `without debug`. */
 function levelsText(shown: readonly Level[]): string {
   const first = levels.findIndex((level) => shown.includes(level));
   const hidden = levels.filter((level) => !shown.includes(level));
@@ -73,7 +73,7 @@ function levelsText(shown: readonly Level[]): string {
   return `only ${list(levels.filter((level) => shown.includes(level)))}`;
 }
 
-/** What is in force or in the way, most important first; empty when there is nothing to tell. One line. */
+/** Builds the status line of messages, errors and active filters, most important first. Empty if there are none. */
 export function statusSpans(
   layer: LogLayer,
   look: LogLook,
@@ -101,7 +101,7 @@ export function statusSpans(
   );
 }
 
-/** What was found must show behind it. */
+/** The displayed pattern is truncated to this length, so that the hit count after it stays visible. */
 const longestPattern = 32;
 
 function searchSpans(layer: LogLayer, look: LogLook, { finder }: Logs): Spans[] {
@@ -116,7 +116,7 @@ function searchSpans(layer: LogLayer, look: LogLook, { finder }: Logs): Spans[] 
   return [[pattern, span(search.caughtUp ? hits : `${hits} so far`)], ...only];
 }
 
-/** Why the cursor's line has the mark of a match and shows none. */
+/** Explains where the match is when the cursor's line matches but the match is not visible. */
 function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogLook): Spans {
   if (hidden === null) return [];
   if (hidden === 'raw') return [span('the match is in the raw line: u')];
@@ -130,7 +130,7 @@ function streamSpans(services: readonly string[] | null, { following }: Logs): S
   const named = (state: SourceState['state']) =>
     servicesOf(chosen.filter((entry) => entry.state === state)).map((name) => clean(name));
   const [lost, reading] = [named('lost'), named('reading')];
-  // That one of many does not run is told by a line among the others.
+  // If only some services are stopped, a note among the log lines already reports that.
   const waiting = chosen.every(({ state }) => state === 'waiting') ? named('waiting') : [];
   return joinSpans(
     [
@@ -145,20 +145,20 @@ function streamSpans(services: readonly string[] | null, { following }: Logs): S
 const chosenOf = (services: readonly string[] | null, sources: readonly SourceState[]): readonly SourceState[] =>
   sources.filter(({ source }) => isSelected(source, services));
 
-/** Why chosen services show no line although others have some. */
+/** Explains why the selected services have no lines although others do. */
 function nothingOf(names: readonly string[], lost: boolean): string {
   if (names.length === 0) return 'no service is chosen';
   if (lost) return `nothing of ${list(names)} is kept`;
   return `${list(names)} ${names.length === 1 ? 'has' : 'have'} written nothing`;
 }
 
-/** Why nothing of those that are chosen can be read; null where something may come. */
+/** Returns the error if the streams of all selected services are lost. Null if lines may still arrive. */
 export function lostText(layer: LogLayer, { following }: Logs): string | null {
   const chosen = chosenOf(layer.services, following.sources);
   return chosen.length > 0 && chosen.every(({ state }) => state === 'lost') ? following.trouble : null;
 }
 
-/** What is said when there is no line to show: why, and how to see some. */
+/** Returns the messages for an empty page: why no line is shown and how to see some. */
 export function emptyTexts(layer: LogLayer, logs: Logs): readonly string[] {
   const { buffer, following, finder } = logs;
   const chosen = chosenOf(layer.services, following.sources);

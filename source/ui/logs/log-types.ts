@@ -3,77 +3,77 @@ import type { Menu } from '../frame/menu.ts';
 import type { Body, Drawn, Model } from '../frame/screen.ts';
 import type { LogDialogLayer } from '../layers.ts';
 
-/** How time stands before a line. */
+/** The format of the timestamp before each line. */
 export type StampStyle = 'none' | 'time' | 'full' | 'relative';
 
-/** How lines are shown; kept when the log is closed and opened again. */
+/** Log display options. They persist when the log is closed and reopened. */
 export type LogLook = {
   readonly stamps: StampStyle;
   readonly wrap: boolean;
-  /** Lines as they were written: no message and fields out of JSON. */
+  /** Show the original lines instead of parsing them into a message and fields. */
   readonly raw: boolean;
-  /** Colours that lines bring along are kept. */
+  /** Keep the ANSI colours contained in the lines. */
   readonly ansi: boolean;
-  /** Lines shown before and after each match while only matches are kept. */
+  /** Number of lines shown before and after each match in matches-only mode. */
   readonly context: number;
 };
 
-/** A menu over a log in which several things can be on. */
+/** A checkbox menu above a log. */
 export type TogglesLayer = Extract<LogDialogLayer, { readonly index: number }>;
 
-/** The log over the overview. */
+/** The log viewer layer. */
 export type LogLayer = {
   readonly kind: 'log';
-  /** Services shown, and followed; null: all. */
+  /** The services that are shown and streamed, or null for all. */
   readonly services: readonly string[] | null;
-  /** null: it follows the newest. */
+  /** The line under the cursor, or null in follow mode. */
   readonly cursor: LineId | null;
-  /** The first line shown, while it does not follow; drawing moves on from there until the cursor shows. */
+  /** The first visible line when paused. Rendering scrolls from here as needed to show the cursor. */
   readonly top: LineId | null;
-  /** Lines when following ended, by `counts.added`: how many are new. */
+  /** The value of `counts.added` when following was paused, used to count new lines. */
   readonly pausedAt: number;
   /** Columns scrolled to the right. */
   readonly shift: number;
-  /** What is searched for, as typed; '' is nothing. */
+  /** The search pattern as typed, or '' for no search. */
   readonly filter: string;
-  /** Only lines that match, with their context. */
+  /** Show only matching lines and their context. */
   readonly only: boolean;
-  /** Levels that are shown; null: all. Lines without a level go with info. */
+  /** The levels that are shown, or null for all. Lines without a level count as info. */
   readonly levels: readonly Level[] | null;
   /** Lines marked with Space, to be saved or copied. */
   readonly marked: readonly LineId[];
-  /** What was last done, for the line above the footer: `saved 1 204 lines to /tmp/…`; gone with the next key. */
+  /** The result of the last key press, for the status line: `saved 1 204 lines to /tmp/…`. The next key clears it. */
   readonly said: string | null;
 };
 
-/** What the last frame showed of a log, as far as keys depend on it. All of it skips lines that are filtered out. */
+/** The log's layout in the last frame, for key handling. All its functions skip lines that are filtered out. */
 export type LogShown = {
-  /** Lines on screen, the oldest first. */
+  /** The visible lines, oldest first. */
   readonly ids: readonly LineId[];
-  /** From a line on (null: from the newest), so many lines further; the outermost where there are fewer. null: there is none. */
+  /** Returns the line `by` lines away from `from` (null means the newest), stopping at either end. Null if there are none. */
   step(from: LineId | null, by: number): LineId | null;
   first(): LineId | null;
-  /** The slots of all that show, the oldest first; they hold until the buffer is next changed. */
+  /** Returns the slots of all lines that pass the filter, oldest first. They are valid until the buffer changes. */
   slots(): Int32Array;
   last(): LineId | null;
-  /** The next line that matches the search, in a direction; null where there is none. */
+  /** Returns the next search match in a direction, or null if there is none. */
   hit(from: LineId | null, direction: 1 | -1): LineId | null;
-  /** The first line at or after a moment, epoch ms. */
+  /** Returns the first line at or after a time (epoch ms). */
   at(ms: number): LineId | null;
-  /** Epoch ms of a line. */
+  /** Returns the timestamp of a line (epoch ms). */
   ms(line: LineId): number | null;
 };
 
-/** What a log is drawn from, beside its layer, and what draws it, which is loaded with the first one. */
+/** The log data and the functions that draw it. It is loaded when the first log is opened. */
 export type LogsModel = {
   readonly logs: Logs;
   readonly screen: (layer: LogLayer, model: Model, body: Body) => Drawn;
   readonly menu: (layer: TogglesLayer, model: Model, room: number) => Menu;
 };
 
-/** What keys of logs ask for. */
+/** Intents of the log keys. */
 export type LogIntent =
-  /** The match after (1) or before (-1); fewer or more lines around matches; columns to the right or left. */
+  /** Go to the next (1) or previous (-1) match, show more or less context, or scroll right or left. */
   | { readonly ui: 'log-hit' | 'log-context' | 'log-shift'; readonly by: 1 | -1 }
   | {
       readonly ui:

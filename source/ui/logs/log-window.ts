@@ -1,28 +1,28 @@
 import type { Level, LineId, LogBuffer } from '../../logs/types.ts';
 import type { LogShown } from './log-types.ts';
 
-/** What decides which lines of a buffer show. */
+/** Determines which lines of a buffer are shown. */
 export type LogFilter = {
-  /** Sources that are shown; null: all. */
+  /** The sources to show, or null for all. */
   readonly sources: ReadonlySet<number> | null;
-  /** Levels that are shown; null: all. */
+  /** The levels to show, or null for all. */
   readonly levels: readonly Level[] | null;
-  /** Whether a kept line matches the search; null: nothing is searched for. */
+  /** Tests whether a buffered line matches the search. Null if there is no search. */
   readonly matches: ((slot: number) => boolean) | null;
-  /** Lines kept before and after a match, where only matches are; null: all lines are kept. */
+  /** Number of context lines around each match in matches-only mode. Null shows non-matching lines too. */
   readonly context: number | null;
 };
 
-/** The next position that shows, in the walk's direction; -1 when there is none any more. */
+/** Returns the next position that passes the filter, in the walk's direction, or -1 at the end. */
 export type Walk = () => number;
 
-/** A buffer seen through a filter. Nothing is collected: every answer is walked for, from where it is asked on. */
+/** A filtered view of a buffer. It stores no results; each query scans the buffer from the given position. */
 export type LogWindow = {
-  /** Whether a line is of a chosen service and level, matching or not. Our own lines are of every level, markers of every service. */
+  /** Whether a line passes the service and level filters, ignoring the search. Notes pass any level, markers any service. */
   readonly passes: (slot: number) => boolean;
-  /** Positions that show, beyond this one: -1 for the oldest on, `size` for the newest back. */
+  /** Iterates over the shown positions after `from`. Pass -1 to start at the oldest, or `size` to go back from the newest. */
   readonly walk: (from: number, direction: 1 | -1) => Walk;
-  /** The position that stands for a line: itself, where it does not show the next one or else the one before; -1: none shows. */
+  /** Returns a line's position or, if it is filtered out, the next or else previous shown one. -1 if none is shown. */
   readonly standsFor: (line: LineId) => number;
   readonly shown: Omit<LogShown, 'ids'>;
 };
@@ -32,14 +32,14 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
   const context = matches === null ? null : filter.context;
 
   const wanted = filter.levels === null ? null : new Set(filter.levels);
-  // Asked of up to all lines in a frame, so what is most often wrong and cheapest to ask comes first.
+  // This may run for every line in a frame, so the cheapest and most selective test comes first.
   const passes = (slot: number): boolean => {
     if (sources !== null) {
       const source = buffer.source(slot);
-      // A marker stands among the lines of all services.
+      // Markers have no source and appear for all services.
       if (source >= 0 && !sources.has(source)) return false;
     }
-    // What we say ourselves has no level that anybody could have chosen.
+    // Notes added by paws-top have no level, so the level filter does not apply to them.
     return wanted === null || wanted.has(buffer.level(slot) ?? 'info') || buffer.kind(slot) === 'note';
   };
 
@@ -66,7 +66,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
     };
   }
 
-  /** Matches with what stands around them. Lines far from a match cost no more than being asked whether they are one. */
+  /** Iterates over matches and their context lines. Lines far from a match cost only the match test. */
   function contextWalk(from: number, direction: 1 | -1, around: number): Walk {
     let position = from;
     let last = from;
@@ -100,7 +100,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
     };
   }
 
-  /** How many lines beyond a position still belong to a match at or before it. */
+  /** Returns how many lines after a position are still context of a match at or before it. */
   function reach(from: number, direction: 1 | -1, around: number): number {
     const back = plainWalk(from + direction, -direction as 1 | -1);
     for (let left = around; left > 0; left -= 1) {
@@ -115,7 +115,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
     context === null ? plainWalk(from, direction) : contextWalk(from, direction, context);
 
   const standsFor = (line: LineId): number => {
-    // What has fallen out was older than all that is kept.
+    // An evicted line is older than every buffered line.
     const position = buffer.positionOf(line) ?? 0;
     const next = walk(position - 1, 1)();
     return next >= 0 ? next : walk(position, -1)();
@@ -155,7 +155,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
       hit(from, direction) {
         if (from === null) return direction > 0 ? null : idAt(hitWalk(buffer.size, -1)());
         const position = buffer.positionOf(from);
-        // From what has fallen out on, the oldest kept is the next one.
+        // For an evicted line, search forward from the oldest buffered line.
         if (position === null) return direction < 0 ? null : idAt(hitWalk(-1, 1)());
         return idAt(hitWalk(position, direction)());
       },

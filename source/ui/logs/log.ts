@@ -16,14 +16,14 @@ import { emptyTexts, lostText, statusSpans, titleAndCorner } from './log-title.t
 import type { LogLayer, LogsModel } from './log-types.ts';
 import { type LogWindow, logWindow } from './log-window.ts';
 
-/** Logs, and how they are drawn. */
+/** Bundles the logs with the functions that draw them. */
 export const logsModel = (logs: Logs): LogsModel => ({
   logs,
   screen: (layer, model, body) => logScreen(layer, logs, model, body),
   menu: (layer, model, room) => togglesMenu(layer, logs, model, room),
 });
 
-/** Logs over the whole body: the newest at the bottom, or from the first line on that was chosen. */
+/** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
 function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn {
   const { theme } = model;
   const look = model.state.logLook;
@@ -33,7 +33,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
     frameLines({ frame, columns: body.columns, lines: body.lines, focused: true, title, corner }, content, theme);
   const { buffer, finder, following } = logs;
   const window = logWindowOf(layer, look.context, logs);
-  // What is searched for has a status: none comes or goes by what the page shows.
+  // A search always has a status line, so the page content cannot make that line appear or disappear.
   const hasStatus = statusSpans(layer, look, logs, null).length > 0;
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
 
@@ -51,7 +51,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
 
   const marked = new Set(layer.marked.flatMap((line) => (buffer.holds(line) ? [line.slot] : [])));
   const searching = finder.state !== null && finder.state.trouble === null;
-  /** Of each row, which of the lines it belongs to. */
+  /** For each row, the index of the log line that it belongs to. */
   const owners: number[] = [];
   const painted = page.slots.flatMap((slot, index) => {
     const hit = searching && finder.matches(slot);
@@ -92,7 +92,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
   };
 }
 
-/** The lines of a layer: of its services, levels, and matches where only those are kept and there is a search that can match. */
+/** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
 function logWindowOf(layer: LogLayer, context: number, { buffer, finder, following }: Logs): LogWindow {
   const { services, levels, only } = layer;
   const sources =

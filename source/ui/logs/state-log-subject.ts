@@ -7,15 +7,15 @@ import { eventIdOf, type Shown, selectedEvent, type UiState } from '../layers.ts
 import { keyOf } from '../overview/containers.ts';
 import { eventText } from '../overview/timeline.ts';
 
-/** Whose logs are meant, and of when. */
+/** The services and the time to open a log for. */
 export type LogSubject = {
-  /** null: all. */
+  /** Null means all services. */
   readonly services: readonly string[] | null;
-  /** Epoch ms; null: now. */
+  /** Epoch ms, or null for now. */
   readonly at: number | null;
 };
 
-/** The services behind what is selected, at the moment of the event or of what shows; all where it is nobody's. */
+/** Returns the selected row's service (all if it has none), at the selected event's time or else the displayed time. */
 export function logSubject(state: UiState, shown: Shown, view: View | null): LogSubject {
   const place = placeOf(state, shown);
   if (view === null || place === null) return { services: null, at: state.past };
@@ -25,13 +25,13 @@ export function logSubject(state: UiState, shown: Shown, view: View | null): Log
   return { services: container === undefined ? null : [displayName(container)], at };
 }
 
-/** The moment of the event that is selected; null: there is none. */
+/** Returns the time of the selected event, or null if there is none. */
 export function selectedMoment(state: UiState, shown: Shown, view: View | null): number | null {
   const key = selectedEvent(state, shown.keys);
   return view?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key))?.at ?? null;
 }
 
-/** The timeline with the event nearest to a moment selected, all layers closed; null: there is no event. */
+/** Closes all layers and selects the timeline event nearest to a time. Returns null if there are no events. */
 export function atEvent(state: UiState, events: readonly StackEvent[], ms: number): UiState | null {
   let nearest: StackEvent | undefined;
   for (const event of events) {
@@ -45,7 +45,7 @@ export function atEvent(state: UiState, events: readonly StackEvent[], ms: numbe
     typing: false,
     pane: 'timeline',
     selected: { ...state.selected, timeline: String(nearest.id) },
-    // It has to show.
+    // Clear the timeline filter if it would hide the event.
     filters: filterFor(timeline).matches(eventText(nearest)) ? state.filters : filters,
   };
 }

@@ -5,7 +5,7 @@ import type { LogIntent, LogLayer, LogLook, LogShown, TogglesLayer } from './log
 
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
 
-/** Columns that one key scrolls. */
+/** Columns scrolled horizontally per key press. */
 const shiftBy = 16;
 const mostContext = 99;
 
@@ -23,7 +23,7 @@ const newLog = (services: readonly string[] | null): LogLayer => ({
   said: null,
 });
 
-/** The log that is open, also under what lies over it. */
+/** Returns the open log layer, even if another layer covers it. */
 export const logOf = (state: UiState): LogLayer | null => state.layers.find((layer) => layer.kind === 'log') ?? null;
 
 const onTop = (state: UiState): LogLayer | null => {
@@ -33,28 +33,28 @@ const onTop = (state: UiState): LogLayer | null => {
 
 export const sameLine = (a: LineId, b: LineId): boolean => a.slot === b.slot && a.seq === b.seq;
 
-/** The open log with something changed, wherever it lies. */
+/** Updates the open log layer, wherever it is in the layer stack. */
 export const withLog = (state: UiState, change: Partial<LogLayer>): UiState => ({
   ...state,
   layers: state.layers.map((layer) => (layer.kind === 'log' ? { ...layer, ...change } : layer)),
 });
 
-/** What was last done, until the next key. */
+/** Shows a message in the log's status line until the next key press. */
 export const told = (state: UiState, said: string): UiState => withLog(state, { said });
 
-/** Without what was said after the key before. */
+/** Clears the message in the log's status line. */
 export const hushed = (state: UiState): UiState => {
   const said = logOf(state)?.said ?? null;
   return said === null ? state : withLog(state, { said: null });
 };
 
-/** A log over what is shown: of these services (null: all), at a moment (null: following). */
+/** Opens a log for `services` (null for all) at time `at` (null to follow the newest line). */
 export const openedLog = (state: UiState, services: readonly string[] | null, at: number | null): UiState => ({
   ...layered(state, newLog(services)),
   logGoal: at,
 });
 
-/** Whether a key of logs can do anything now. */
+/** Whether a log key can do anything in this state. */
 export function isLogEnabled(state: UiState, intent: LogIntent): boolean {
   const top = state.layers.at(-1);
   if (intent.ui === 'toggle' || intent.ui === 'all') return top?.kind === 'log-levels' || top?.kind === 'log-services';
@@ -78,7 +78,7 @@ export function isLogEnabled(state: UiState, intent: LogIntent): boolean {
   }
 }
 
-/** The state after a key of logs; what it does to the world is the business of its feature. */
+/** Returns the state after a log key. The logs feature handles its side effects. */
 export function reduceLog(state: UiState, intent: LogIntent, shown: Shown): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'log-levels' || top?.kind === 'log-services') return toggled(state, top, intent, shown);
@@ -124,10 +124,10 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: Shown): UiSt
 
 const nextStamps = { none: 'time', time: 'full', full: 'relative', relative: 'none' } as const;
 
-/** Follows the newest line. */
+/** Switches to follow mode, which keeps the newest line visible. */
 const following = (state: UiState): UiState => ({ ...withLog(state, { cursor: null, top: null }), logGoal: null });
 
-/** Stops at what is on screen. */
+/** Pauses following at the lines currently on screen. */
 export function paused(state: UiState, shown: LogShown | null): UiState {
   const log = logOf(state);
   const cursor = shown?.last() ?? null;
@@ -135,7 +135,7 @@ export function paused(state: UiState, shown: LogShown | null): UiState {
   return { ...withLog(state, { cursor: shown.ids.at(-1) ?? cursor, top: shown.ids[0] ?? cursor }), logGoal: null };
 }
 
-/** The log with a line in sight: where it already shows, nothing but the cursor moves. */
+/** Moves the cursor to a line, scrolling only if the line is not already visible. */
 export function atLine(state: UiState, line: LineId, shown: LogShown): UiState {
   const visible = shown.ids.some((id) => sameLine(id, line));
   const top = visible ? shown.ids[0] : shown.step(line, -Math.floor(shown.ids.length / 3));
@@ -145,8 +145,8 @@ export function atLine(state: UiState, line: LineId, shown: LogShown): UiState {
 type Move = Extract<Intent, { ui: 'move' | 'page' | 'jump' }>;
 
 /**
- * Moves in a log. Going up stops the following; going on at the newest line takes it up again. A page moves what is shown
- * along with the cursor.
+ * Moves the cursor in a log. Moving up pauses following, and moving down past the newest line resumes it. Paging
+ * scrolls the view together with the cursor.
  */
 export function movedInLog(state: UiState, log: LogLayer, intent: Move, shown: LogShown | null): UiState {
   if (shown === null) return state;
@@ -160,7 +160,7 @@ export function movedInLog(state: UiState, log: LogLayer, intent: Move, shown: L
   return steppedInLog(state, log, Math.trunc(intent.by * lines) || Math.sign(intent.by), true, shown);
 }
 
-/** Moves what is shown along with the cursor, by lines. */
+/** Scrolls the view and the cursor together by `by` lines. */
 export const scrolledInLog = (state: UiState, log: LogLayer, by: number, shown: LogShown | null): UiState =>
   shown === null ? state : steppedInLog(state, log, by, true, shown);
 
@@ -176,7 +176,7 @@ function steppedInLog(state: UiState, log: LogLayer, by: number, scrolls: boolea
 
 function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogShown | null): UiState {
   if (shown === null) return state;
-  // Who follows stands behind the newest line.
+  // In follow mode, search backwards from the newest line.
   const line = log.cursor === null ? shown.hit(null, -1) : shown.hit(log.cursor, by);
   if (line === null) {
     const elsewhere = log.cursor !== null && shown.hit(log.cursor, by === 1 ? -1 : 1) !== null;
@@ -186,7 +186,7 @@ function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogShown | null
   return { ...atLine(state, line, shown), logGoal: null };
 }
 
-/** The search is typed. Who follows goes on following; else a match comes in sight, the next one where none is. */
+/** Applies a typed search. Follow mode continues; otherwise the cursor moves to a visible match, or else to the next one. */
 export function searched(state: UiState, { cursor, filter }: LogLayer, shown: LogShown | null): UiState {
   if (shown === null || cursor === null || filter === '') return state;
   const [older, newer] = [shown.hit(cursor, -1), shown.hit(cursor, 1)];
@@ -195,7 +195,7 @@ export function searched(state: UiState, { cursor, filter }: LogLayer, shown: Lo
   return line === null ? state : { ...atLine(state, line, shown), logGoal: null };
 }
 
-/** Marks the line at the cursor, or unmarks it, and goes on to the next one, so that several are marked in a row. */
+/** Toggles the mark on the cursor's line and advances, so that consecutive lines are easy to mark. */
 function markedLine(state: UiState, log: LogLayer, shown: LogShown | null): UiState {
   const line = shown?.step(log.cursor, 0) ?? null;
   if (shown === null || line === null) return state;
@@ -205,7 +205,7 @@ function markedLine(state: UiState, log: LogLayer, shown: LogShown | null): UiSt
   return { ...withLog(state, { marked, cursor: next, top: shown.ids[0] ?? next }), logGoal: null };
 }
 
-/** The menu starts at the first of what is shown, so that Enter alone is no surprise. */
+/** Returns the menu's initial index: the first enabled item, so that pressing Enter at once does what the user expects. */
 function firstOf(menu: TogglesLayer['kind'], log: LogLayer, shown: Shown): number {
   if (menu === 'log-levels')
     return Math.max(
@@ -218,7 +218,7 @@ function firstOf(menu: TogglesLayer['kind'], log: LogLayer, shown: Shown): numbe
   );
 }
 
-/** What may be toggled, and what of it is shown; null: all. */
+/** Returns a menu's items and the enabled ones (null means all). */
 function togglesOf(
   state: UiState,
   menu: TogglesLayer,
@@ -236,12 +236,12 @@ function toggled(state: UiState, menu: TogglesLayer, intent: LogIntent, shown: S
   if (intent.ui !== 'toggle' || name === undefined) return state;
   const now = on ?? all;
   const next = now.includes(name) ? now.filter((other) => other !== name) : [...now, name];
-  // In one order, so that the same choice is the same value; what is chosen without being listed stays chosen.
+  // Use a canonical order so that equal selections compare equal. Selected items that are not listed stay selected.
   const kept = [...all.filter((other) => next.includes(other)), ...next.filter((other) => !all.includes(other))];
   return replaceTop(chosen(state, menu, kept.length === all.length ? null : kept), { ...menu, changed: true });
 }
 
-/** Enter in a menu of toggles: what was toggled; where nothing was, only this service, or this level and worse. */
+/** Handles Enter in a checkbox menu. If nothing was toggled, selects only this service, or this level and worse. */
 export function acceptedToggles(state: UiState, menu: TogglesLayer, shown: Shown): UiState {
   const { all } = togglesOf(state, menu, shown);
   const name = all[menu.index];
@@ -255,10 +255,10 @@ function chosen(state: UiState, menu: TogglesLayer, names: readonly string[] | n
   return withLog(state, { levels: kept.length === levels.length ? null : kept });
 }
 
-/** The dialog that asks for a path, with one proposed. */
+/** Opens the save dialog with a suggested path. */
 export const askedForPath = (state: UiState, path: string): UiState =>
   layered(state, { kind: 'log-save', typed: path, trouble: null });
 
-/** A prompt with what is wrong with what was typed. */
+/** Shows a validation error in a prompt. */
 export const troubledPrompt = (state: UiState, prompt: Prompt, trouble: string): UiState =>
   replaceTop(state, { ...prompt, trouble });

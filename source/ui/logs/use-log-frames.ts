@@ -3,12 +3,12 @@ import type { Logs } from '../../logs/types.ts';
 import type { Clock } from '../frame/use-view.ts';
 import type { Pace } from '../terminal/pace.ts';
 
-/** Lines that nobody sees are put into their places too, or they would pile up in front of them. */
+/** Interval for merging new lines into the buffer while the log is hidden; otherwise they would pile up in the queue. */
 const unseenMs = 1_000;
 
 /**
- * Draws anew when lines have come, as often as the pace allows; without any there are no timers and no frames. While the
- * log is not what shows (not `active`), lines are settled once a second and nothing is drawn.
+ * Redraws when new lines arrive, as often as the frame pacing allows. Without new lines there are no timers or frames.
+ * While the log is hidden (not `active`), lines are merged once per second and nothing is drawn.
  */
 export function useLogFrames(logs: Logs | null, active: boolean, clock: Clock, pace: Pace): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
@@ -27,7 +27,7 @@ export function useLogFrames(logs: Logs | null, active: boolean, clock: Clock, p
     };
     const close = active ? pace.open() : () => {};
     const unsubscribe = logs.subscribe(look);
-    // What came before anybody listened.
+    // Process the lines that arrived before the subscription.
     look();
     return () => {
       unsubscribe();
@@ -37,7 +37,7 @@ export function useLogFrames(logs: Logs | null, active: boolean, clock: Clock, p
   }, [logs, active, clock, pace]);
 }
 
-/** Draws the answer to a search as soon as it is there: who types must not wait for the next frame of a flood. '' is none. */
+/** Redraws as soon as a search finishes, so that typing does not wait for a throttled frame. '' means no search. */
 export function useSearchAnswer(logs: Logs | null, pattern: string, draw: () => void): void {
   const answered = useEffectEvent(draw);
   useEffect(() => {

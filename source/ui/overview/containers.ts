@@ -58,10 +58,10 @@ export const containersPane: Pane = {
 const matchText = (row: Row): string =>
   `${row.shownName} ${row.name} ${row.state} ${row.health} ${row.image} ${row.role ?? ''} ${row.host ?? ''}`;
 
-/** What a container is told from the others by: containers without a name are not all the same. */
+/** Returns a container's unique row key: its name, or its id if it has no name. */
 export const keyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
-/** What is in trouble before what is not. */
+/** Orders containers with problems first. */
 const troubledFirst = (rows: readonly Row[]): readonly Row[] => [
   ...rows.filter(inTrouble),
   ...rows.filter((row) => !inTrouble(row)),
@@ -69,11 +69,11 @@ const troubledFirst = (rows: readonly Row[]): readonly Row[] => [
 
 const inTrouble = (row: ContainerRow): boolean => (row.state === 'running' ? row.health === 'unhealthy' : !isDone(row));
 
-/** No member, and it ended well or was never started: of little interest. What has crashed is of all. */
+/** True for a non-member container that exited cleanly or never started. These can be hidden; crashed ones never are. */
 const isDone = ({ role, state, exitCode }: ContainerRow): boolean =>
   role === null && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
 
-/** The Compose service says enough where it is the only one of its name. Older recordings have no `replica`. */
+/** Names each row by its Compose service if that is unique. Older recordings have no `replica`. */
 function withNames(rows: readonly ContainerRow[]): readonly Row[] {
   const uses = Map.groupBy(rows, serviceAt);
   return rows.map((row) => {

@@ -7,14 +7,14 @@ import { inSight, settled } from '../layers.ts';
 
 const noteMs = 15_000;
 
-/** Asking everybody, what is said of a key, and what is selected. */
+/** Handles manual refresh, clears notes, and keeps the selection and marks consistent with the data. */
 export const overviewFeature: Feature = {
   scopes: {
     sort: () => ['dialog', 'list', 'global'],
   },
   hands: ({ monitor, clock, state, change, view }) => ({
     perform({ ui }) {
-      // What was said of the key before goes with this one, whoever deals with it.
+      // Any key clears the previous note, regardless of which feature handles the key.
       if (state().note !== null) change(unnoted(state()));
       if (ui !== 'refresh') return false;
       change({ ...state(), refreshing: true });
@@ -23,12 +23,12 @@ export const overviewFeature: Feature = {
     },
     useFrame({ state: drawn, shown }) {
       const { note, past } = drawn;
-      // What came of a key has been read by then; trouble waits for somebody to come back.
+      // Ordinary notes expire. Error notes stay until the user presses a key.
       useEffect(() => {
         if (note === null || note.trouble) return;
         return clock.after(noteMs, () => state().note === note && change({ ...state(), note: null }));
       }, [note, clock.after, state, change]);
-      // Marks of rows that have gone mean nobody; the selection stays with the row that was shown as selected.
+      // Drop the marks of rows that no longer exist, and keep the selection on the row that was shown as selected.
       useEffect(() => {
         const seen = view();
         if (seen === null || state() !== drawn) return;
@@ -41,12 +41,12 @@ export const overviewFeature: Feature = {
   }),
 };
 
-/** Up to here all containers are sampled: it costs little, and the sums in the header are of all. */
+/** Up to this many containers, all are sampled. That is cheap, and it makes the header totals complete. */
 const few = 60;
 
 /**
- * Tells the monitor which containers' usage is worth sampling: all of a usual stack; of hundreds, the members and what is
- * on screen. `onScreen` is null where no list of containers shows, which changes nothing.
+ * Chooses the containers whose resource usage the monitor samples: all in a normal stack, or only members and visible
+ * ones in a very large stack. If `onScreen` is null (no container list is shown), the choice stays unchanged.
  */
 function useSampling(
   monitor: Pick<Monitor, 'sampleOnly'>,

@@ -2,36 +2,36 @@ import { systemPanes } from '../../keys/panes.ts';
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import type { Frame } from '../../text/box.ts';
 
-/** A pane and the lines it gets; a `summary` is one line. */
+/** A pane and its height in lines. A `summary` is collapsed to one line. */
 export type Slot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
 
-/** Panes side by side, each column a stack of them. */
+/** A horizontal band of the screen, made of columns of stacked panes. */
 export type Band = { readonly columns: readonly { readonly width: number; readonly slots: readonly Slot[] }[] };
 
 export type Layout = { readonly frame: Frame; readonly bands: readonly Band[] };
 
 export const smallest = { columns: 60, rows: 15 } as const;
 
-/** How panes are set off in a terminal of that size. */
+/** Chooses the border style of panes for a terminal size. */
 export const frameFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): Frame =>
   columns >= 100 && rows >= 32 ? 'boxed' : 'ruled';
 
 export type LayoutOptions = {
   readonly columns: number;
-  /** Lines of the whole terminal, which decide on the form, and those left for panes. */
+  /** Height of the whole terminal, which determines the layout style. `lines` is the height left for panes. */
   readonly rows: number;
   readonly lines: number;
   readonly panes: readonly PaneId[];
   readonly focused: PaneId;
   readonly zoomed: boolean;
-  /** Lines of content that each pane would like. */
+  /** The preferred content height of each pane, in lines. */
   readonly needs: Readonly<Partial<Record<PaneId, number>>>;
 };
 
 /**
- * Where panes go. Containers on the full width (their busy figures stand at the right edge, so that a change rewrites
- * little of a line), members side by side below, the timeline with what is left. Small terminals get the focused
- * pane and a line for each of the others.
+ * Lays out the panes. Containers get the full width (fast-changing metrics are at the right edge, so that an update
+ * rewrites little of a line), systems go side by side below, and the timeline gets the rest. A small terminal shows the
+ * focused pane and one line for each of the others.
  */
 export function layoutFor(options: LayoutOptions): Layout {
   const { columns, rows, lines, panes, focused, zoomed } = options;
@@ -55,14 +55,14 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 type Group = readonly Shape[];
 type Shape = Pick<Pane, 'usualLines' | 'weight'> & { readonly id: PaneId };
 
-/** Panes of systems by threes, so that where one stands does not depend on which others a stack has. */
+/** System panes in fixed groups of three, so that a pane's position does not depend on which other systems exist. */
 const threes = Array.from({ length: Math.ceil(systemPanes.length / 3) }, (_, row) =>
   systemPanes.slice(row * 3, row * 3 + 3),
 );
 const wideBands: readonly (readonly Group[])[] = threes.map((three) => three.map((pane) => [pane]));
 const narrowBands = threes.map(inTwo);
 
-/** Two columns that are about as high. */
+/** Splits panes into two columns of similar height. */
 function inTwo(panes: Group): readonly Group[] {
   const cuts = panes.slice(1).map((_, before) => [panes.slice(0, before + 1), panes.slice(before + 1)]);
   const height = (groups: readonly Group[]) =>
@@ -81,7 +81,7 @@ function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: F
   const leastContainers = Math.min(wanted('containers'), extra + 4);
   const timeline = Math.min(wanted('timeline'), extra + (frame === 'boxed' ? 4 : 2));
   const room = Math.max(0, lines - leastContainers - timeline);
-  // Where there is not room for all of them, one is open and of the others a line tells.
+  // If not all bands fit, one stays expanded and the others collapse to a summary line.
   const fits = sum(heights) <= room;
   const withFocus = bands.findIndex((groups) => groups.flat().some(({ id }) => id === focused));
   const open = Math.max(0, withFocus);
@@ -102,13 +102,13 @@ function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: F
 const isFilled = (items: readonly unknown[]): boolean => items.length > 0;
 const heightOf = ({ columns }: Band): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
 
-/** Widths by weight that make up all columns. */
+/** Divides `columns` by weight into widths that add up exactly. */
 function widthsOf(weights: readonly number[], columns: number): readonly number[] {
   const end = (column: number) => Math.floor((columns * sum(weights.slice(0, column + 1))) / sum(weights));
   return weights.map((_, column) => end(column) - (column === 0 ? 0 : end(column - 1)));
 }
 
-/** A line for all of these, side by side. */
+/** Builds a one-line band with the summaries of these panes side by side. */
 function summaryBand(panes: Group, columns: number): Band {
   const widths = widthsOf(
     panes.map(() => 1),
@@ -122,7 +122,7 @@ function summaryBand(panes: Group, columns: number): Band {
   };
 }
 
-/** Columns side by side; in each, panes share the lines by need, the last takes what is left. */
+/** Builds a band of columns. Panes in a column share its height by need, and the last one takes the remainder. */
 function bandOf(groups: readonly Group[], columns: number, lines: number, wanted: (pane: PaneId) => number): Band {
   const weightOf = (group: Group) => (columns >= 100 ? Math.max(...group.map(({ weight = 1 }) => weight)) : 1);
   const widths = widthsOf(groups.map(weightOf), columns);

@@ -14,7 +14,7 @@ import { nothingShown, type Shown, selectedKey } from '../layers.ts';
 import { layoutFor, type Slot } from './layout.ts';
 import { paneOf, panesOf, type Shape } from './panes.ts';
 
-/** The panes of what the stack has; before the first data they already have their final form. */
+/** Draws the stack's panes. They get their expected size even before the first data arrives. */
 export function overview(model: Model, body: Body): Drawn {
   const { view, state } = model;
   const present = panesOf(view);
@@ -91,7 +91,7 @@ export function overview(model: Model, body: Body): Drawn {
   };
 }
 
-/** Where a pane has been drawn, and the keys of its lines below the title. */
+/** The screen position of a drawn pane, and the row keys of the lines below its title. */
 type Place = {
   readonly slot: Slot;
   readonly top: number;
@@ -109,13 +109,13 @@ const spotIn =
     return { pane: slot.pane, key: keys[row - top - 1] ?? null, summary: slot.form === 'summary' };
   };
 
-/** Columns that the pane can be sorted by, each once. */
+/** Returns the distinct columns that the pane can be sorted by. */
 function sortableOf(content: PaneContent | null | undefined): Section['sortable'] {
   const all = content?.sections.flatMap((section) => section.sortable) ?? [];
   return all.filter((each, index) => all.findIndex(({ column }) => column === each.column) === index);
 }
 
-/** A pane's content with the filter and order chosen for it. */
+/** Returns a pane's content with its filter and sort order applied. */
 export function contentOf(pane: Shape, { state, now }: Model, view: View): PaneContent {
   const options = {
     filter: filterFor(state.filters[pane.id] ?? ''),
@@ -141,7 +141,7 @@ export function contentOf(pane: Shape, { state, now }: Model, view: View): PaneC
   };
 }
 
-/** Lines that a pane would like. A filter does not count, so that nothing jumps while it is typed. */
+/** Returns a pane's preferred height. The filter is ignored, so that the layout does not jump while the user types. */
 function needOf(pane: Shape, content: PaneContent | null, model: Model, view: View): number {
   const filtered = (model.state.filters[pane.id] ?? '') !== '';
   const whole = filtered ? contentOf(pane, { ...model, state: { ...model.state, filters: {} } }, view) : content;
@@ -149,7 +149,7 @@ function needOf(pane: Shape, content: PaneContent | null, model: Model, view: Vi
   return Math.max(1, linesOf(sections) + sections.length - 1);
 }
 
-/** A title in at most `room` columns: number, level where it is not ok, name, and as many facts as fit. */
+/** Builds a pane title in at most `room` columns: number, status mark unless ok, name, and as many facts as fit. */
 function titleSpans(pane: Shape, content: PaneContent | null, focused: boolean, room: number): Spans {
   const level = content?.level ?? 'ok';
   const name = [
@@ -157,7 +157,7 @@ function titleSpans(pane: Shape, content: PaneContent | null, focused: boolean, 
     ...(level === 'ok' ? [] : [levelMark(level), span(' ')]),
     span(content?.title ?? pane.title, focused ? 'strong' : 'plain'),
   ];
-  // What was known before is not told as if it were known now.
+  // Dim the facts while the status is unknown, because they may be stale.
   const facts = (content?.facts ?? []).map((fact) => (level === 'unknown' ? span(fact.text, 'faint') : fact));
   const withFacts = (count: number): Spans => [
     ...name,

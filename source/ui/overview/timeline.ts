@@ -40,9 +40,9 @@ const marks: Record<StackEvent['level'], Span> = {
 };
 
 /**
- * One event as a line: `│21:03:58.412 ✖ docker   patroni1 killed · over after 31 s · drill patroni-leader-kill`. Those of an incident
- * have a bar before them, the one that began it says how long it took, and who did it stands where there is room. What was
- * before the start is faint, behind a `‹`. Narrow: without milliseconds and source.
+ * Formats an event: `│21:03:58.412 ✖ docker patroni1 killed · over after 31 s · drill patroni-leader-kill`. Events of
+ * an incident have a leading bar. The incident's duration (on its first event) and the initiator are added if they fit.
+ * Events from before startup are dimmed and marked `‹`. Narrow screens omit the milliseconds and the source.
  */
 export function eventSpans(event: StackEvent, columns: number, incidents: readonly Incident[] = []): Spans {
   const line = [...beforeEvent(event, columns, incidents), span(clean(event.text), event.id < 0 ? 'faint' : 'plain')];
@@ -51,7 +51,7 @@ export function eventSpans(event: StackEvent, columns: number, incidents: readon
   return [...line, ...([[...took, ...by], took, by].find(fits) ?? [])];
 }
 
-/** All of an event, over as many lines as it takes. */
+/** Formats an event in full, wrapped over several lines if necessary. */
 export function eventLines(event: StackEvent, columns: number, incidents: readonly Incident[] = []): readonly Spans[] {
   const more = [...tookSpans(event, incidents), ...bySpans(event)].map(({ text }) => text);
   return hung(beforeEvent(event, columns, incidents), [event.text, ...more].join(''), columns);
@@ -81,10 +81,10 @@ function bySpans(event: StackEvent): Spans {
   return who === '' ? [] : [span(clean(who), 'faint')];
 }
 
-/** As exactly as incidents are timed. */
+/** Formats an incident's duration, to a tenth of a second if it is under a minute. */
 const exactly = (ms: number): string => (ms < 59_950 ? `${Math.round(ms / 100) / 10} s` : elapsed(ms));
 
-/** Whether it belongs to an incident, and whether that still goes on. */
+/** Returns the bar that marks an event as part of an incident, highlighted while the incident is open. */
 function barOf({ id }: StackEvent, incidents: readonly Incident[]): Spans {
   if (incidents.length === 0) return [];
   const known =
@@ -95,14 +95,14 @@ function barOf({ id }: StackEvent, incidents: readonly Incident[]): Spans {
 }
 const belonging = new WeakMap<readonly Incident[], ReadonlyMap<number, Incident>>();
 
-/** An incident as a line: when it began, whether it goes on, and what it was. */
+/** Formats an incident as one line: start time, whether it is open, and its description. */
 export function incidentSpans(incident: Incident, columns: number): Spans {
   const before = beforeIncident(incident, columns);
   const whole = [...before, span(clean(incidentText(incident)))];
   return spansWidth(whole) <= columns ? whole : [...before, span(clean(incidentBrief(incident)))];
 }
 
-/** All of an incident, over as many lines as it takes. */
+/** Formats an incident in full, wrapped over several lines if necessary. */
 export const incidentLines = (incident: Incident, columns: number): readonly Spans[] =>
   hung(beforeIncident(incident, columns), incidentText(incident), columns);
 
@@ -114,7 +114,7 @@ const beforeIncident = ({ from, to, system }: Incident, columns: number): Spans 
   ...sourceSpans(system, columns),
 ];
 
-/** Local time of day, `21:03:58` or with milliseconds. */
+/** Formats a local time of day as `21:03:58`, optionally with milliseconds. */
 export function clock(at: number, milliseconds = false): string {
   const date = new Date(at);
   const two = (value: number) => String(value).padStart(2, '0');
@@ -122,7 +122,7 @@ export function clock(at: number, milliseconds = false): string {
   return milliseconds ? `${time}.${String(date.getMilliseconds()).padStart(3, '0')}` : time;
 }
 
-/** A log's array is replaced when an event comes, so the keys of one stay right. */
+/** Returns the row keys, cached per array. This is safe because the array is replaced whenever an event arrives. */
 function keysOf(events: readonly StackEvent[]): readonly string[] {
   const keys = known.get(events) ?? events.map(({ id }) => String(id));
   known.set(events, keys);
@@ -130,7 +130,7 @@ function keysOf(events: readonly StackEvent[]): readonly string[] {
 }
 const known = new WeakMap<readonly StackEvent[], readonly string[]>();
 
-/** Events have no columns to sort by: their order is time. */
+/** Builds the events table. It has no sortable columns, because events are always in time order. */
 function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): Section {
   return {
     keys: keysOf(events),

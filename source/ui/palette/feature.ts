@@ -1,6 +1,6 @@
 import type { Feature } from '../feature.ts';
 
-/** Enter closes the palette and means the command that is selected. */
+/** The command palette. Enter closes it and runs the selected command. */
 export const paletteFeature: Feature = {
   scopes: {
     palette: () => ['text', 'dialog', 'global'],

@@ -11,13 +11,13 @@ import { frameFor } from '../overview/layout.ts';
 import { leadsNowhere } from '../overview/panes.ts';
 import { isOffered, scopesOf } from '../state-keys.ts';
 
-/** All keys by where they work, from the key table, and what the marks mean. */
+/** Draws the help screen: all key bindings grouped by scope, and a legend of the symbols. */
 export function helpScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>, model: Model, body: Body): Drawn {
   const { matches } = filterFor(layer.filter);
   const { layers } = model.state;
   const live = scopesOf({ ...model.state, layers: layers.filter(({ kind }) => kind !== 'help') });
   const elsewhen = model.state.past !== null || model.state.replay;
-  // Who asks over a log or the drills, or in the past, wants those keys, and not to search for them.
+  // If help is opened from logs, drills, sessions or history, list the keys of that screen first.
   const first =
     live.find((scope) => ['log', 'drill', 'sessions'].includes(scope) || (scope === 'past' && elsewhen)) ?? null;
   const { columns } = insideOf(frameFor(model), body.columns, body.lines);

@@ -15,12 +15,12 @@ import { leadsNowhere, paneOf } from '../overview/panes.ts';
 import { listings } from '../sessions/listings.ts';
 import { isEnabled, isOffered } from '../state-keys.ts';
 
-/** What the palette offers: a key's intent, or an action on somebody. */
+/** A palette entry: the intent of a key binding, or an action on a target. */
 type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: Intent };
 
 /**
- * Commands that match what was typed, best first; without text, in the table's order. Those of logs only over a log, and
- * actions on everybody only where something was typed: they are many.
+ * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
+ * appear only above a log. Per-target actions appear only once something is typed, because there are so many.
  */
 function paletteChoices(typed: string, model: Model): readonly Command[] {
   const { state, theme } = model;
@@ -48,7 +48,7 @@ function paletteChoices(typed: string, model: Model): readonly Command[] {
     .sort((a, b) => b.score - a.score)
     .map(({ command }) => command);
 }
-/** Moving about is quicker by its keys, and a palette in a palette leads nowhere. */
+/** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
 const unlisted: ReadonlySet<Intent['ui']> = new Set(['move', 'page', 'palette', 'back', 'quit-now']);
 
 function deeds({ actions, view }: Model): readonly Command[] {

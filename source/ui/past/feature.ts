@@ -11,7 +11,7 @@ import { hushed } from '../logs/state-logs.ts';
 import { clock } from '../overview/timeline.ts';
 import { isPlayed, isTimeless, type PastIntent, placedAt, refusalOf } from './state-past.ts';
 
-/** The stack as it was: what is kept, a recording that plays, and one that is being made. */
+/** Browses the stack's history, replays recordings and makes new ones. */
 export const pastFeature: Feature = {
   keys: {
     step: { there: ({ travel }) => travel, enabled: ({ travel, layers }) => travel && isTimeless(layers) },
@@ -35,7 +35,7 @@ export const pastFeature: Feature = {
     return {
       perform: (intent) => perform(intent, shown()),
       adjust: (_, after) => placedAt(after, pastOf(travel)),
-      // A recording has begun or ended; by itself only where something is wrong.
+      // Called when recording starts or stops. It stops by itself only on an error.
       begin: () =>
         recording?.subscribe((why) => {
           if (why !== null) trouble(why);
@@ -55,28 +55,28 @@ export const pastFeature: Feature = {
 type Surroundings = {
   readonly travel: Travel | null;
   readonly recording: Recording | null;
-  /** What the screen shows. */
+  /** Returns the displayed view. */
   readonly view: () => View | null;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 
-/** Where the screen stands beside the stack that goes on; null: now, or in a recording. */
+/** Returns the displayed time in a live stack's history. Null in the live view and during a replay. */
 export const pastOf = (travel: Travel | null): number | null =>
   travel === null || travel.play !== null ? null : travel.position().at;
 
-/** The recording that plays, as it is drawn; null: none. */
+/** Returns the playback state for drawing, or null if no recording is being replayed. */
 export function playOf(travel: Travel | null): PlayModel | null {
   const play = travel?.play ?? null;
   return travel === null || play === null ? null : { name: play.name, speed: play.speed, ...travel.position() };
 }
 
-/** What the keys of the past do, and what other keys don't do there. */
+/** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
 function pastEffects({ travel, recording, view, state, change, env }: Surroundings) {
   const say = (text: string): void => change(noted(hushed(state()), text));
 
-  /** With the state as it is there, or why there is nothing there. */
+  /** Moves in time and updates the state. If the position did not change, shows the message `none`. */
   const move = (known: Travel, by: () => void, none: string): void => {
     const before = known.position();
     by();
@@ -85,7 +85,7 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
     change(hasMoved(before, after) ? next : noted(next, none));
   };
 
-  /** Whether there was one before what is kept: it is told of, but can't be gone to. */
+  /** Whether an event or incident predates the retained history. It is listed, but cannot be navigated to. */
   const isTold = (known: Travel, to: 'second' | 'event' | 'incident'): boolean => {
     const first = known.position().range?.from ?? Number.NEGATIVE_INFINITY;
     const { events = [], incidents = [] } = view() ?? {};
@@ -97,7 +97,7 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
     move(
       known,
       () => {
-        // What is held is where one starts from.
+        // If the screen is held, step from the held moment.
         if (held !== null) known.goTo(held.snapshot.at);
         known.step(to, by);
       },
@@ -139,7 +139,7 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
   };
 
   return {
-    /** true: the intent is dealt with. */
+    /** Returns true if the intent was handled. */
     perform(intent: Intent, shown: Shown): boolean {
       const why = refusalOf(state(), intent);
       if (why !== null) {
@@ -153,7 +153,7 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
       else if (intent.ui === 'play') play(() => travel.play?.toggle());
       else if (intent.ui === 'report') change(reportPressed(unnoted(hushed(state()))));
       else if (intent.ui === 'speed') play(() => travel.play?.faster(intent.by));
-      // To hold is to stay in the past: what releases it leads back.
+      // Viewing the past is like holding the screen, so the hold key returns to the live view.
       else if (intent.ui === 'now' || (intent.ui === 'hold' && state().past !== null)) move(travel, travel.toNow, '');
       else return false;
       return true;
@@ -161,11 +161,11 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
   };
 }
 
-/** Opens what a drill has measured, or closes it. */
+/** Toggles the drill report. */
 const reportPressed = (state: UiState): UiState =>
   state.layers.at(-1)?.kind === 'drill' ? closeTop(state) : layered(state, { kind: 'drill', top: null });
 
-/** As a shell has it: what is at home begins with `~`. */
+/** Abbreviates the home directory in a path to `~`, as a shell does. */
 const shortPath = (path: string, home: string | undefined): string =>
   home !== undefined && path.startsWith(`${home}/`) ? `~${path.slice(home.length)}` : path;
 

@@ -3,25 +3,25 @@ import type { Intent } from '../../keys/types.ts';
 import type { Layer, UiState } from '../layers.ts';
 import { clock } from '../overview/timeline.ts';
 
-/** What may lie over the stack as it was. The rest is about what is now: it does not go along. */
+/** The layers that can show a past state. The others describe only the present. */
 const timeless: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events']);
 const alongside: ReadonlySet<Layer['kind']> = new Set(['detail', 'events', 'help', 'log']);
 
-/** Whether what lies on top is of the time that shows. */
+/** Whether the top layer follows the displayed time. */
 export const isTimeless = (layers: UiState['layers']): boolean => timeless.has(layers.at(-1)?.kind);
 
-/** Whether keys of a recording that plays are live. */
+/** Whether the playback keys are active. */
 export const isPlayed = ({ replay, layers }: UiState): boolean =>
   replay && (isTimeless(layers) || layers.at(-1)?.kind === 'help');
 
-/** The screen at a moment, epoch ms; null: now. Of what was open only that goes along which was about no time. */
+/** Sets the displayed time (epoch ms; null for live). Leaving the live view closes the layers that only work live. */
 export function placedAt(state: UiState, at: number | null): UiState {
   if (state.past === at) return state;
   const left = state.past === null ? state.layers.filter(({ kind }) => alongside.has(kind)) : state.layers;
   return { ...state, past: at, layers: left, holding: at === null && state.holding };
 }
 
-/** Why a key does not do what it is for, in the time that shows; null: it does. The one place that says so. */
+/** Returns why a key is refused at the displayed time, or null if it is allowed. This is the only place that decides it. */
 export function refusalOf(state: UiState, intent: Intent): string | null {
   if (changesStack(intent) && state.frozen !== null) return state.frozen;
   if (state.replay) return ofRecording(intent);
@@ -29,7 +29,7 @@ export function refusalOf(state: UiState, intent: Intent): string | null {
   return `this is ${clock(state.past)}: Esc returns to now, then press it again`;
 }
 
-/** What is about now, without changing it. */
+/** Read-only intents that still need the live stack. */
 const present: ReadonlySet<Intent['ui']> = new Set(['doctor', 'connections', 'sessions', 'refresh']);
 
 function ofRecording({ ui }: Intent): string | null {
@@ -52,10 +52,10 @@ function ofRecording({ ui }: Intent): string | null {
   }
 }
 
-/** What keys of the past ask for. */
+/** Intents of the history and replay keys. */
 export type PastIntent =
   | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }
-  /** Back to now; to the moment of what is selected; stops or plays a recording; what a drill measured in it; begins or ends one. */
+  /** Return to the live view, go to the selected event, play or pause, show the drill report, or start or stop recording. */
   | { readonly ui: 'now' | 'go' | 'play' | 'report' | 'record' }
-  /** Twice or half as fast. */
+  /** Doubles or halves the playback speed. */
   | { readonly ui: 'speed'; readonly by: 1 | -1 };

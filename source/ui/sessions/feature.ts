@@ -9,7 +9,7 @@ export const views: readonly SessionView[] = ['sessions', 'clients', 'slow', 're
 const manyRows = 100;
 const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
 
-/** `session`: the key of the selected row; null: the first. */
+/** The sessions list. `session` is the key of the selected row, or null for the first. */
 export type ListLayer = {
   readonly kind: 'sessions';
   readonly view: SessionView;
@@ -18,7 +18,7 @@ export type ListLayer = {
   readonly filter: string;
 };
 
-/** One row as it was when it was opened, with what has been asked about it since. */
+/** The details of one row as of when it was opened, plus the full query and plan fetched since. */
 export type RowLayer = {
   readonly kind: 'session';
   readonly view: SessionView;
@@ -42,7 +42,7 @@ function changed(state: UiState, change: (layer: ListLayer) => Partial<ListLayer
   return top?.kind === 'sessions' ? replaceTop(state, { ...top, ...change(top) }) : state;
 }
 
-/** What clients do in all databases, asked for only while it is in sight, also behind the question whether a session is to end. */
+/** Shows client activity in all databases. It polls only while the list is open, including behind the end-session dialog. */
 export const sessionsFeature: Feature = {
   keys: {
     sessions: {
@@ -74,7 +74,7 @@ export const sessionsFeature: Feature = {
   hands: ({ means: { sessions, actions }, view, shown, state, change, redraw }) => {
     let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
 
-    /** The row that is open, else the selected one. */
+    /** Returns the open row, or else the selected one. */
     function meant(): RowLayer | null {
       const top = state().layers.at(-1);
       if (top?.kind !== 'sessions') return top?.kind === 'session' ? top : null;
@@ -148,7 +148,7 @@ export const sessionsFeature: Feature = {
         let before = 0;
         const unsubscribe = sessions?.latest.subscribe(() => {
           const rows = sessions.latest.get()?.rows.length ?? 0;
-          // A long list goes with the frame that each second has anyway.
+          // A long list is not redrawn here; it waits for the regular once-per-second frame.
           if (listOf(state()) !== undefined && Math.min(before, rows) < manyRows) redraw();
           before = rows;
         });

@@ -3,7 +3,7 @@ import { filterFor, keep } from '../../text/filter.ts';
 import { type Column, type Section, type Sort, section } from '../../text/table.ts';
 import type { ListLayer, RowLayer } from './feature.ts';
 
-/** Everything about one row; a fact without a text is left out. */
+/** The details of one row. Facts with empty text are not shown. */
 export type About = {
   readonly title: readonly string[];
   readonly facts: readonly (readonly [name: string, text: string])[];
@@ -11,11 +11,11 @@ export type About = {
 
 type Asked = Pick<ListLayer, 'only' | 'filter'> & { readonly sort: Sort | undefined };
 
-/** One view, whatever its rows are. */
+/** One tab of the sessions screen, independent of its row type. */
 export type Listing = {
   readonly title: string;
   readonly empty: string;
-  /** What follows the title. */
+  /** Returns the summary shown after the title. */
   told(seen: SessionsSeen, isHeld: boolean): readonly string[];
   table(seen: SessionsSeen, asked: Asked): Section;
   about(seen: SessionsSeen, key: string | undefined, more?: RowLayer['more']): About | null;
@@ -27,14 +27,14 @@ type Parts<Row> = Pick<Listing, 'title' | 'empty'> & {
   readonly rows: (seen: SessionsSeen) => readonly Row[];
   readonly shown?: (rows: readonly Row[], asked: Asked) => readonly Row[];
   readonly dim?: (row: Row) => boolean;
-  /** What a filter looks at. */
+  /** Returns the texts that the filter searches. */
   readonly words: (row: Row) => readonly string[];
   readonly about: (row: Row, seen: SessionsSeen, more: RowLayer['more']) => About;
 };
 
 export function listing<Row extends At>(parts: Parts<Row>): Listing {
   const { title, empty, columns, rows, words, shown = (all) => all, dim = () => false } = parts;
-  // A table is made once for an answer, not for each frame.
+  // Cache the table per response instead of rebuilding it for each frame.
   const made = new WeakMap<SessionsSeen, { readonly key: string; readonly table: Section }>();
   return {
     title,
@@ -58,7 +58,7 @@ export function listing<Row extends At>(parts: Parts<Row>): Listing {
   };
 }
 
-/** As wide as its longest text, up to `max`. `stays`: as `keep` of a column. */
+/** A column as wide as its longest text, up to `max`. `stays` is the column's `keep` priority. */
 export const nameColumn = <Row>(title: string, stays: number, max: number, of: (row: Row) => string): Column<Row> => ({
   id: title,
   title,
@@ -70,7 +70,7 @@ export const nameColumn = <Row>(title: string, stays: number, max: number, of: (
   sort: of,
 });
 
-/** Takes the room that is left. */
+/** A column that takes the remaining width. */
 export const textColumn = <Row>(title: string, stays: number, of: (row: Row) => string): Column<Row> => ({
   ...nameColumn(title, stays, 0, (row: Row) => of(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,

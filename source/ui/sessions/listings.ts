@@ -32,7 +32,7 @@ const sessions = listing<PlacedSession>({
   rows: ({ rows }) => rows,
   shown(rows, { only, sort }) {
     const kept = rows.filter(subsets[only]);
-    // In another order nobody stands under the one that he waits for.
+    // In any other sort order, sessions are no longer below their blockers, so remove the tree indentation.
     return sort === undefined || sort.column === 'SESSION' ? kept : kept.map((row) => ({ ...row, depth: 0 }));
   },
   told({ rows }) {
@@ -44,7 +44,7 @@ const sessions = listing<PlacedSession>({
       ...nameColumn<PlacedSession>('SESSION', 9, 16, ({ id, depth }) =>
         depth === 0 ? id : `${'  '.repeat(Math.min(depth, 5) - 1)}└ ${id}`,
       ),
-      sort: () => 0, // the way back to the tree
+      sort: () => 0, // sorting by this column restores the blocking tree
     },
     { ...memberColumn, keep: 3 },
     clientColumn,
@@ -66,7 +66,7 @@ const sessions = listing<PlacedSession>({
     const inTheWay = blockedBy.map((id) => {
       const wanted = keyOf(row, id);
       const other = rows.find(({ key }) => key === wanted);
-      // Of a prepared transaction PostgreSQL says 0, since no session holds it.
+      // PostgreSQL reports pid 0 for a prepared transaction, because no session holds it.
       if (other === undefined) return id === '0' ? 'a prepared transaction' : id;
       return `${id} of ${other.client} (${other.state} for ${elapsed(other.sinceMs)})`;
     });

@@ -14,7 +14,7 @@ const titleOf = ([first = '', ...rest]: readonly string[]): Spans => [
   ...rest.flatMap((text) => [span(' ── ', 'faint'), span(clean(text))]),
 ];
 
-/** What clients do in every database, a view at a time; under it everything about the selected row. */
+/** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
 export function sessionsScreen({ view, only, filter, session }: ListLayer, model: Model, body: Body): Drawn {
   const { sessions = null, state, theme } = model;
   const listing = listings[view];
@@ -43,10 +43,10 @@ export function sessionsScreen({ view, only, filter, session }: ListLayer, model
   };
 }
 
-/** A query may have a million characters: it is broken into lines once for a width. */
+/** Caches the wrapped lines per width, because a query can have a million characters. */
 const wrapped = new WeakMap<RowLayer['more'], { readonly columns: number; readonly lines: readonly Spans[] }>();
 
-/** One row over the whole screen. */
+/** Draws the details of one row on the full screen. */
 export function sessionScreen({ view, seen, key, more, top }: RowLayer, model: Model, body: Body): Drawn {
   const about = listings[view].about(seen, key, more) ?? { title: [], facts: [] };
   const { columns } = insideOf(frameFor(model), body.columns, body.lines);
@@ -65,7 +65,7 @@ const linesOf = ({ facts }: About, columns: number): readonly Spans[] =>
       .map((line, index) => [span(fill(index === 0 ? name : '', nameColumns), 'faint'), span(line)]),
   );
 
-/** A piece at a time, since wrapping measures all that is left for each line. */
+/** Wraps long text in chunks, because `wrap` measures all the remaining text for each line. */
 function wrapLong(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   for (const [piece] of text.matchAll(/.{1,200}/gu)) lines.push(...wrap((lines.pop() ?? '') + piece, columns));

@@ -5,20 +5,20 @@ import { reasonsOf } from '../frame/header.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { passedOn } from '../logs/log-clipboard.ts';
 
-/** Rings the bell, or shows a message of the desktop: iTerm2's OSC 9, urxvt's OSC 777. */
+/** The notification method: the terminal bell, or a desktop notification (iTerm2's OSC 9 or urxvt's OSC 777). */
 export type Notify = 'bell' | 'osc9' | 'osc777';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** Members are asked one after the other at the start: what comes of that is no change. */
+/** Verdict changes are ignored for this long after startup, while the members' first responses arrive. */
 const settledMs = 3_000;
-/** A verdict that goes to and fro is told once. */
+/** Minimum time between notifications, so that a flapping verdict is reported once. */
 const apartMs = 5_000;
 const longest = 120;
 
 /**
- * Tells the terminal when the verdict has changed, until it is closed: at once, but at most every five seconds, and then
- * how it is by then.
+ * Notifies the terminal of verdict changes until the returned function is called. It notifies immediately but at most
+ * every five seconds; a delayed notification reports the verdict at that later time.
  */
 export function openNotices(
   how: Notify,
@@ -61,7 +61,7 @@ export function openNotices(
   };
 }
 
-/** `paws: degraded: patroni1 is not running`, of no characters but those that show. */
+/** Builds the notification text, with printable characters only: `paws: degraded: patroni1 is not running`. */
 export function noticeText(view: View): string {
   const { stack, verdict } = view.report;
   const [reason] = reasonsOf(view, view.snapshot.at);
@@ -69,7 +69,7 @@ export function noticeText(view: View): string {
   return clean(`${stack || 'paws-top'}: ${verdict.level}${why}`, longest);
 }
 
-/** What tells it to the terminal. In OSC 777 a semicolon ends a field. */
+/** Builds the escape sequence for a notification. Semicolons are replaced in OSC 777, where they end a field. */
 export function noticeSequence(how: Notify, text: string, env: Env): string {
   if (how === 'bell') return '\x07';
   if (how === 'osc9') return passedOn(`\x1b]9;${text}\x07`, env);

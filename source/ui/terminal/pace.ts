@@ -1,71 +1,71 @@
 import type { Clock } from '../frame/use-view.ts';
 
 /**
- * When frames are drawn while there is much to draw. A terminal at the other end of a slow link takes what is written long
- * after it was written, and buffers on the way hold seconds of it. So each frame is followed by a question that every
- * terminal answers in its turn (DSR, `ESC[5n`: ECMA-48 8.3.35), and the next one waits for the answer: never more than
- * that is under way, and what shows is current. Nothing is asked unless somebody has `open`ed it.
+ * Limits the frame rate under heavy output. Over a slow link, buffers can hold seconds of output. So each frame is
+ * followed by a status query that every terminal answers in sequence (DSR, `ESC[5n`: ECMA-48 8.3.35), and the next
+ * frame waits for the reply. This bounds the data in flight and keeps the screen current. No queries are sent until
+ * `open` is called.
  */
 export type Pace = {
-  /** From now on frames are asked after. Returns how to end that. */
+  /** Starts sending a query after each frame. Returns a function that stops it. */
   open(): () => void;
-  /** Calls back once as soon as a frame that no key asked for may be drawn, perhaps at once; instead of the one before. Returns how to forget it. */
+  /** Calls `draw` once, as soon as a background frame is allowed. Replaces any pending call. Returns a cancel function. */
   next(draw: () => void): () => void;
-  /** The same for what a key has changed: at once, unless much is under way still. */
+  /** Like `next`, for a frame caused by a key press. It is drawn immediately unless a lot of data is in flight. */
   key(draw: () => void): void;
-  /** To be called after every frame that was written. */
+  /** Call this after each frame is written. */
   written(): void;
-  /** To be called with each report that the terminal sends: an answer, or what nobody asked for. */
+  /** Call this with each report from the terminal, whether it is a reply or unsolicited. */
   heard(report: string): void;
   /**
-   * Asks nothing more, but once where reports have just come unasked: more may be under way. Resolves when no answer is
-   * outstanding, or none is to be expected any more; null: none is.
+   * Stops sending queries, except for a last one if unsolicited reports have just arrived, since more may be in flight.
+   * Resolves when all replies have arrived or timed out. Returns null if none is outstanding.
    */
   quiet(): Promise<void> | null;
-  /** Goes on after `quiet`: somebody else has had the terminal meanwhile. */
+  /** Resumes after `quiet`, once another program has returned the terminal. */
   resume(): void;
 };
 
 type Options = {
   readonly clock: Clock;
   readonly write: (text: string) => void;
-  /** Bytes written to the terminal so far; null where that isn't known. */
+  /** Returns the number of bytes written to the terminal so far, or null if unknown. */
   readonly bytes: () => number | null;
 };
 
 const question = '\x1b[5n';
 const answer = '\x1b[0n';
 
-/** Lines are at most 0.2 s old on screen, of which the engine and drawing take some 50 ms. */
+/** Minimum frame interval. Lines should appear within 0.2 s, of which the engine and drawing take about 50 ms. */
 const shortestMs = 120;
-/** Where terminals are so large that frames would exceed the rate. */
+/** Upper limit on the size-based interval, for terminals so large that their frames would exceed the byte rate. */
 const longestMs = 250;
 const bytesPerMs = 38.5;
-/** How much longer than its way there and back a frame is given: keys need some of the link too. */
+/** The frame interval is this multiple of the round-trip time, which leaves some bandwidth for key presses. */
 const spare = 1.2;
-/** A key's frame waits while so much is under way: a page, but not what a moved cursor takes. */
+/** A key's frame waits while more than this is in flight. A full page exceeds it, but a cursor move does not. */
 const muchBytes = 6_000;
-/** For the first answers; a terminal that has answered before is slow rather than mute. */
+/** Timeout for the first replies. A terminal that has replied before is assumed to be slow and gets longer. */
 const doubtMs = 1_000;
 const patienceMs = 5_000;
-/** Unanswered questions after which a terminal counts as mute. */
+/** Number of unanswered queries after which the terminal is assumed never to reply. */
 const doubts = 2;
-/** The longest that leaving waits for an answer. */
+/** Maximum time to wait for a reply on exit. */
 const leavingMs = 700;
-/** For so long after the last one further reports are likely: a trackpad goes on turning the wheel by itself. */
+/** More reports are likely for this long after an unsolicited one, because trackpads keep scrolling by inertia. */
 const unaskedMs = 300;
 
-/** Paces frames for one terminal; all times are the clock's, in ms. */
+/** Creates the frame pacer for one terminal. All times are in ms and come from `clock`. */
 export function createPace({ clock, write, bytes }: Options): Pace {
   let opened = 0;
   let closed = false;
   let kind: 'unknown' | 'answers' | 'mute' = 'unknown';
-  /** Frames whose answer is still to come, the oldest first. */
+  /** Frames that are waiting for their reply, oldest first. */
   let underWay: { readonly at: number; readonly bytes: number; readonly own: boolean }[] = [];
-  /** Frames wait for an answer; not any more for one that took too long. */
+  /** Whether frames are waiting for a reply. Cleared when the reply times out. */
   let expecting = false;
   let missed = 0;
-  /** Of the last answer, or of the question that has none yet. */
+  /** Time of the last reply, or of the query that is still unanswered. */
   let heardAt = 0;
   let writtenBytes = 0;
 
@@ -73,7 +73,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
   let keyWaiting: (() => void) | null = null;
   let cancel = () => {};
   let drawnAt = Number.NEGATIVE_INFINITY;
-  /** A frame of our own is being drawn. */
+  /** True while a frame scheduled through `next` is being drawn. */
   let drawing = false;
   let frameBytes = 0;
   let roundTripMs = 0;
@@ -97,7 +97,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
   const giveUp = (): void => {
     expecting = false;
     missed += 1;
-    // An answer that was lost on the way must not be waited for ever; of a terminal that never answered all are still owed.
+    // Stop waiting for a reply that was lost. If the terminal has never replied, all its replies may still arrive.
     if (kind === 'answers') underWay = [];
     else if (missed >= doubts) kind = 'mute';
   };
@@ -157,7 +157,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
       const own = drawing;
       drawing = false;
       if (opened === 0 || closed || size === 0) return;
-      // The last few frames count, so that one that changes little does not make the next ones too many.
+      // Smooth over recent frames, so that one small frame does not raise the frame rate too much.
       if (own && size !== null) frameBytes = Math.max(size, frameBytes * 0.7 + size * 0.3);
       if (kind === 'mute') return;
       ask(size ?? 0, own);
@@ -172,7 +172,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
       kind = 'answers';
       heardAt = clock.now();
       const frame = underWay.shift();
-      // Only these had the link for themselves.
+      // Measure the round trip only on paced frames, which had the link to themselves.
       if (frame?.own) roundTripMs = heardAt - frame.at;
       expecting = underWay.length > 0;
       if (!expecting) hushed?.();
@@ -184,7 +184,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
       cancel();
       if (clock.now() - unaskedAt < unaskedMs && kind !== 'mute') ask(0, false);
       if (!expecting) return null;
-      // A slow link is given what it took last time, within what leaving may take.
+      // Allow a slow link its last round-trip time plus a margin, up to the exit timeout.
       const ms = Math.min(leavingMs, Math.max(300, roundTripMs * 1.5));
       return new Promise((resolve) => {
         hushed = resolve;
@@ -195,7 +195,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
     resume() {
       closed = false;
       hushed = null;
-      // What was under way then has arrived, or is lost.
+      // Whatever was in flight has by now arrived or been lost.
       underWay = [];
       expecting = false;
       look();

@@ -5,9 +5,9 @@ import { listenIn } from '../listen.ts';
 import type { Mouse } from '../mouse.ts';
 import type { Pace } from './pace.ts';
 
-/** Why the screen is left. An error is printed once the terminal is restored; one that is gone needs no restoring. */
+/** Why the UI exits. `error` is printed after the terminal is restored. `gone` means there is no terminal to restore. */
 export type Ending = { readonly code: number; readonly error?: unknown; readonly gone?: true };
-/** The terminal is gone. */
+/** The exit reason when the terminal has been closed or disconnected. */
 export const hungUp: Ending = { code: 128 + constants.signals.SIGHUP, gone: true };
 
 type Streams = {
@@ -15,32 +15,32 @@ type Streams = {
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WritableStream;
   readonly exit: (code: number) => void;
-  /** Heals what was broken on purpose; null: nothing is broken. */
+  /** Heals a running drill or stops a running action. Returns null if there is nothing to wait for. */
   readonly mend: () => Promise<unknown> | null;
   readonly after: (ms: number, callback: () => void) => () => void;
-  /** Is told what the terminal sends; what it has asked the terminal is waited for on leaving. Default: nothing is asked. */
+  /** Receives the terminal's reports. Its pending queries are awaited on exit. By default no queries are sent. */
   readonly pace?: Pick<Pace, 'heard' | 'quiet' | 'resume'>;
-  /** Is told what the terminal sends of the mouse. Default: it is left to the terminal. */
+  /** Receives mouse reports. By default the terminal handles the mouse itself. */
   readonly mouse?: Pick<Mouse, 'heard'> | null;
-  /** Default: by stty. */
+  /** Defaults to an implementation that uses stty. */
   readonly lending?: Lending;
 };
 
-/** Whether somebody has left and healing is waited for. */
+/** Observable flag that is true while an exit is waiting for healing to finish. */
 export type Leaving = { get(): boolean; subscribe(listener: () => void): () => void };
 
-/** The longest that leaving waits for healing; afterwards it is the dead-man's. */
+/** Maximum time that an exit waits for healing. After that, the watchdog heals. */
 const mostMs = 15_000;
 
 export type GuardedTerminal = {
-  /** Hands over the running app, whose end is then watched and which is unmounted at any other end. */
+  /** Attaches the running Ink app. Its exit is then watched, and it is unmounted on any other exit. */
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
   end(ending: Ending): void;
-  /** Ends once nothing is broken any more: at once, or when a drill is healed. Asked again, it ends at once. */
+  /** Exits once any running drill is healed. A second call exits immediately. */
   leave(ending: Ending): void;
   readonly leaving: Leaving;
   readonly lend: Lending['lend'];
-  /** The exit status, once the terminal is as it was. */
+  /** Resolves with the exit status once the terminal is restored. */
   readonly ended: Promise<number>;
 };
 
@@ -48,8 +48,8 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 const lost = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM_DESTROYED']);
 
 /**
- * Watches every way out of a full screen: signals, errors that nobody caught, a terminal that is gone. Whichever comes
- * first restores the terminal; the others are then ignored.
+ * Handles every way the full-screen UI can exit: signals, uncaught errors and a closed terminal. The first one restores
+ * the terminal, and later ones are ignored.
  */
 export function guardTerminal(streams: Streams): GuardedTerminal {
   const { stdin, stdout, stderr, exit, mend, after, pace, mouse = null } = streams;
@@ -62,7 +62,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   let hushing = false;
   let reclaiming = false;
   const listeners = new Set<() => void>();
-  /** Ends that reports are taken out of what is read. */
+  /** Stops filtering terminal reports out of stdin. */
   let giveBack = () => {};
   const leave = (ending: Ending, insists = true): void => {
     if (waiting || hushing) {
@@ -83,7 +83,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     const cancel = after(mostMs, finish);
     mended.then(finish, finish);
   };
-  /** What the terminal sends and nobody has read by our end would be typed at the shell's prompt. */
+  /** Drains pending terminal reports before exiting. Otherwise they would appear as input at the shell prompt. */
   const hush = (ending: Ending): void => {
     if (!over && !ending.gone) stdout.write(reportsOff);
     const quiet = over || ending.gone ? null : (pace?.quiet() ?? null);
@@ -91,10 +91,10 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     if (quiet === null) end(ending);
     else void quiet.then(() => end(ending));
   };
-  /** A terminal that is gone says so in several ways, none of which is somebody insisting. */
+  /** A closed terminal triggers several events. The repeats must not count as the user forcing an immediate exit. */
   const hangUp = (): void => leave(hungUp, false);
 
-  /** A console that has the terminal is ended first, and the terminal put right after it. */
+  /** Exits, after first ending any console that has the terminal and resetting the terminal. */
   const end = (ending: Ending): void => {
     const back = over || reclaiming ? null : lending.reclaim();
     if (back === null) {
@@ -109,16 +109,16 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     if (over) return;
     over = true;
     lending.seize();
-    // Whatever still runs, the process is gone within a second.
+    // Force the process to exit within a second, whatever is still running.
     setTimeout(() => exit(ending.code), 800).unref();
-    // Not at once: Ink's own signal handler runs after ours, and with ours gone it would end the process there and then.
+    // Deferred because Ink's signal handler runs after ours, and would kill the process at once if ours were removed.
     setImmediate(stopWatching);
     giveBack();
     try {
       app?.unmount();
       if (!ending.gone) stdout.write(modesOff);
     } catch {
-      // It has gone meanwhile.
+      // The terminal has been closed in the meantime.
     }
     if (ending.error !== undefined) stderr.write(`${describe(ending.error)}\n`);
     resolve(ending.code);
@@ -129,7 +129,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
       process,
       signal,
       () => {
-        // Ctrl+C and Ctrl+\ in a console are for what runs there.
+        // While a console is open, Ctrl+C and Ctrl+\ are meant for the program running in it.
         if (lending.lent() && (signal === 'SIGINT' || signal === 'SIGQUIT')) lending.interrupted();
         else leave({ code: 128 + constants.signals[signal] }, signal !== 'SIGHUP');
       },
@@ -144,19 +144,19 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     [stdin, 'error', hangUp],
     [stdin, 'end', hangUp],
     [stdin, 'close', hangUp],
-    // Somebody ends the process without asking: writing to a terminal is synchronous, so this still arrives.
+    // Covers a direct `process.exit`. Terminal writes are synchronous, so the restore sequences still arrive.
     [process, 'exit', (code: number) => finish({ code })],
     [process, 'SIGCONT', () => repaint()],
   ];
   for (const [emitter, event, handler] of handlers) emitter.on(event, handler as () => void);
   const stopWatching = () => {
     for (const [emitter, event, handler] of handlers) {
-      // A stream that fails once more while we leave must not become an exception.
+      // Keep the error listeners, so that another stream error during exit does not become an uncaught exception.
       if (event !== 'error') emitter.off(event, handler as () => void);
     }
   };
 
-  /** After a stop the shell has had the terminal: ours again, and drawn anew. Ink draws all lines on a resize. */
+  /** Takes the terminal back from the shell after SIGCONT and redraws everything, which Ink does on a resize. */
   const repaint = () => {
     if (over || lending.lent()) return;
     if (stdin.isTTY) {
@@ -165,7 +165,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     }
     stdout.write(`\x1b[?1049h\x1b[?25l\x1b[?2004h${modes}\x1b[2J\x1b[H`);
     const { columns } = stdout;
-    // Narrower by one column for a moment makes Ink forget what it believes to be on screen.
+    // Briefly narrowing by one column makes Ink discard its record of the screen contents.
     stdout.columns = columns - 1;
     stdout.emit('resize');
     stdout.columns = columns;
@@ -202,5 +202,5 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   };
 }
 
-/** With its stack, since an error that ends the program is ours to fix. */
+/** Formats a fatal error with its stack trace, since it indicates a bug in paws-top. */
 const describe = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));

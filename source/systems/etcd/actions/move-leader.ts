@@ -5,12 +5,13 @@ import { parseStatus } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 
 const lookDeadlineMs = 1_000;
-/** etcd itself gives the transfer one election timeout, 1 s unless configured. */
+/** etcd itself limits the transfer to one election timeout, 1 s by default. */
 const moveDeadlineMs = 7_000;
 
 /**
- * Has etcd's leader hand over to this member; null: to the first other voter that answers. Resolves with a sentence once
- * it has. Sent to the leader, which alone can (etcd server/etcdserver/server.go, moveLeader). @throws StackError
+ * Transfers etcd leadership to the member `to` or, if null, to the first other responding voter, and returns a message.
+ * Only the leader can do this, so it gets the request (etcd server/etcdserver/server.go, moveLeader). @throws
+ * StackError
  */
 export async function moveEtcdLeader({
   access,

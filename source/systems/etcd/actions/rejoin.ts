@@ -13,26 +13,26 @@ import { etcdFinding } from '../find.ts';
 import { callEtcd } from './space.ts';
 
 const callDeadlineMs = 5_000;
-/** It copies the whole database, 8 GB at most, before it says its name. */
+/** A joining member copies the whole database (up to 8 GB) before it publishes its name. */
 const joinDeadlineMs = 300_000;
-/** etcd takes nobody in while its members have known each other for less than 5 s (server.go, HealthInterval). */
+/** etcd rejects new members until the existing ones have been connected for 5 s (server.go, HealthInterval). */
 const takenInDeadlineMs = 20_000;
 
-/** How a member is configured that is to join anew. */
+/** The configuration of the member that will rejoin the cluster. */
 type Joiner = {
   readonly service: string;
   readonly container: string;
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** All that etcd keeps lies below it. */
+  /** The directory that holds all of etcd's persistent data. */
   readonly data: string;
   readonly argv: readonly string[];
 };
 
-/** Loaded when it is needed: the table is there from the first frame on. */
+/** Imported lazily, because the action table is loaded before the first frame is rendered. */
 const composing = () => import('../../kit/actions/by-compose.ts');
 
-/** @throws StackError `precondition`: why it can't be told, or can't be done */
+/** @throws StackError `precondition` if the configuration cannot be determined or does not allow a rejoin */
 async function joinerOf({ targets, means }: Pick<Given, 'targets' | 'means'>): Promise<Joiner> {
   const [target] = targets;
   const details = (await means.containers()).find(({ container }) => container.name === target?.container);
@@ -68,7 +68,7 @@ const emptying = ({ service, data }: Joiner): readonly string[] => [
   ...['-rf', data],
 ];
 
-/** An image without a shell has no `rm` either; where a volume was lost there is nothing to remove. */
+/** Deletes the member's data. A missing `rm` (image without a shell) is tolerated: a lost volume leaves nothing to delete. */
 async function empty(joiner: Joiner, { means, say }: Running): Promise<void> {
   const { byCompose } = await composing();
   try {
@@ -83,7 +83,7 @@ async function empty(joiner: Joiner, { means, say }: Running): Promise<void> {
 
 const onceName = ({ container }: Joiner): string => `${container}-joins`;
 
-/** A container like its own, but told to join: by a flag where it has that one, since etcd takes no setting twice. */
+/** Compose arguments for a one-off join container. Existing flags are rewritten, as etcd rejects a setting given twice. */
 function joining(joiner: Joiner, settings: Readonly<Record<string, string>>): readonly string[] {
   let [program = '', ...words] = joiner.argv;
   const env: string[] = [];
@@ -109,7 +109,7 @@ const rosterAt = async (means: ActionMeans, at: string): Promise<readonly EtcdPe
 const isOf = ({ name, peerUrls }: Joiner, peer: EtcdPeer): boolean =>
   peer.name === name || peer.peerUrls.some((url) => peerUrls.includes(url));
 
-/** Out of the list and in again, which gives it another id; resolves with the list. */
+/** Removes the member from the cluster and adds it again, which gives it a new id. Returns the new member list. */
 async function listAnew(joiner: Joiner, { means, say }: Running, at: string): Promise<readonly EtcdPeer[]> {
   const old = (await rosterAt(means, at)).find((peer) => isOf(joiner, peer));
   if (old !== undefined) {
@@ -130,7 +130,7 @@ async function listAnew(joiner: Joiner, { means, say }: Running, at: string): Pr
   return parseRoster(added);
 }
 
-/** Its first start, in which it is told to join; later ones read that from its data. */
+/** Starts the member once with the join settings. Later starts read the membership from the data directory. */
 async function joinOnce(joiner: Joiner, running: Running, at: string): Promise<void> {
   const { means } = running;
   const [{ byCompose }, roster] = await Promise.all([composing(), listAnew(joiner, running, at)]);
@@ -141,7 +141,7 @@ async function joinOnce(joiner: Joiner, running: Running, at: string): Promise<v
   await until(joined, { everyMs: 300, deadlineMs: joinDeadlineMs, what: `${joiner.service} has joined` });
 }
 
-/** While its address is another's: whatever happens, and should we be killed, its own container starts again. */
+/** Runs `work` with the member's container stopped, and always restarts it. The undo is journaled in case we are killed. */
 async function instead(joiner: Joiner, { means }: Running, work: () => Promise<void>): Promise<void> {
   const { service, container } = joiner;
   const once = onceName(joiner);
@@ -155,7 +155,7 @@ async function instead(joiner: Joiner, { means }: Running, work: () => Promise<v
   } finally {
     let left = true;
     try {
-      await means.cli(['rm', '--force', once]); // what it has acknowledged is on disk
+      await means.cli(['rm', '--force', once]); // safe: every acknowledged write is already on disk
       await means.engine.control.start(container);
       left = (await means.containers()).some(
         ({ container: { name, state } }) => name === container && state === 'exited',
@@ -212,7 +212,7 @@ export const rejoin: Action = {
     const joiner = await joinerOf(running);
     const { service } = joiner;
     const at = answering('etcd', before).find((name) => name !== running.targets[0]?.member) ?? '';
-    signal.throwIfAborted(); // from here on the way back is the way on
+    signal.throwIfAborted(); // last chance to abort: from here on, recovery means finishing
     await instead(joiner, running, async () => {
       await empty(joiner, running);
       await joinOnce(joiner, running, at);

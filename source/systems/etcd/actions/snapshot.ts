@@ -10,22 +10,22 @@ import type { Action, Seen } from '../../kit/types.ts';
 import { pathOf, wayTo, writeWhole } from '../../kit/whole-file.ts';
 import type { EtcdGateway } from '../ask/gateway.ts';
 
-/** Nothing for so long, ms: the member hangs. */
+/** A member that sends no data for this long is considered hung, in ms. */
 const silentMs = 20_000;
-/** What etcd puts behind the database (server/etcdserver/api/v3rpc/maintenance.go, Snapshot). */
+/** Size of the SHA-256 digest that etcd appends to the database (server/etcdserver/api/v3rpc/maintenance.go, Snapshot). */
 const digestBytes = 32;
 
 const literal = 'POST /v3/maintenance/snapshot {}';
 
-/** A follower that answers, else whoever does; null: nobody. */
+/** Picks a responding follower, or else any responding member; null if none responds. */
 function source(seen: Seen): string | null {
   const names = answering('etcd', seen);
   return names.find((name) => name !== seen.report.etcd?.leader) ?? names[0] ?? null;
 }
 
 /**
- * A member's database into a file, checked against the digest that etcd sends with it; the digest stays at its end, where
- * `etcdutl snapshot restore` looks for it. Resolves with its size. @throws StackError
+ * Writes a member's database to a file and verifies it against the digest that etcd sends. The digest stays at the end
+ * of the file, where `etcdutl snapshot restore` expects it. Returns the size in bytes. @throws StackError
  */
 export async function saveSnapshot(gateway: EtcdGateway, file: Writable, signal: AbortSignal): Promise<number> {
   const silent = new AbortController();

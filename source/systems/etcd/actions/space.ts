@@ -9,13 +9,13 @@ import type { Action, ActionMeans, Running, Seen } from '../../kit/types.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import { etcdLeadership } from '../leadership.ts';
 
-/** etcd rewrites its whole database, and answers nobody meanwhile. */
+/** A member rewrites its whole database during defragmentation and serves no requests meanwhile. */
 const defragmentDeadlineMs = 120_000;
 const alarmDeadlineMs = 5_000;
 
 const base = { scope: 'cluster', system: 'etcd', many: false, ask: null } as const;
 
-/** One call to a member's gateway. @throws StackError */
+/** Sends one request to a member's gRPC gateway. @throws StackError */
 export async function callEtcd(
   means: ActionMeans,
   name: string,
@@ -48,7 +48,7 @@ const ordered = (seen: Seen): readonly string[] =>
 const sizeOf = (name: string, { report }: Seen): number | null =>
   report.etcd?.members.find((row) => row.name === name)?.dbBytes ?? null;
 
-/** Rewrites each member's database, one after the other; tells how many bytes that freed. */
+/** Defragments the members one at a time and returns the number of bytes freed. */
 async function defragmentAll(running: Running): Promise<number> {
   const { means, say, signal, seen } = running;
   const names = ordered(means.seen() ?? seen);
@@ -58,7 +58,7 @@ async function defragmentAll(running: Running): Promise<number> {
     const before = means.seen() ?? seen;
     await callEtcd(means, name, '/v3/maintenance/defragment', {}, defragmentDeadlineMs);
     const since = Date.now();
-    // An alarm for want of space stands until it is taken back, after all of them.
+    // A NOSPACE alarm stays active until it is disarmed, which happens after all members are defragmented.
     const after = await untilWell(running, memberTarget('etcd', name, before), since, before);
     await untilSettled(running, 'etcd', { before, since });
     const [from, to] = [sizeOf(name, before), sizeOf(name, after)];
@@ -99,7 +99,7 @@ export const defragment: Action = {
   },
 };
 
-/** Alarms as the members tell them, with the ids that etcd wants as decimal numbers. */
+/** Returns the alarms that the members report, with member ids in the decimal form that etcd expects. */
 const alarmsOf = ({ snapshot }: Seen): readonly { readonly memberID: string; readonly alarm: string }[] => {
   const told = (snapshot.etcd ?? []).flatMap(({ reading }) =>
     reading.status === 'ok' ? (reading.value?.alarms ?? []) : [],
@@ -156,7 +156,7 @@ export const disarm: Action = {
 
 const isSpace = ({ alarm }: { readonly alarm: string }): boolean => alarm === 'NOSPACE';
 
-/** The whole cure of an etcd that is full, in the order in which it works (etcd docs, op-guide/maintenance, space quota). */
+/** Recovers a full etcd: compact, defragment, disarm, in that order (etcd docs, op-guide/maintenance, space quota). */
 export const freeSpace: Action = {
   ...base,
   id: 'etcd.free-space',

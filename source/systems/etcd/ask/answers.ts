@@ -3,10 +3,10 @@ import type { EtcdAlarm, EtcdClaim, EtcdPeer } from '../../../base/usage.ts';
 import { failure, withoutPassword } from '../../kit/failures.ts';
 import { fieldsOf, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
 
-/** The member list changes rarely, and a learner refuses to tell it. */
+/** Refresh interval of the member list, which rarely changes. A learner rejects the request. */
 export const rosterEveryMs = 5000;
 
-/** Maintenance.Status, by gRPC or as JSON, which leaves zeros out; 64 bit integers come as decimal strings. */
+/** Parses Maintenance.Status from gRPC or from JSON, which omits zero values. 64-bit integers arrive as decimal strings. */
 export function parseStatus(body: unknown, subject = 'etcd'): EtcdClaim {
   const status = fieldsOf(body);
   const memberId = textOf(fieldsOf(status.header).member_id);
@@ -38,7 +38,7 @@ function alarmsOf(errors: readonly string[]): readonly EtcdAlarm[] {
   });
 }
 
-/** Cluster.MemberList, by gRPC or as JSON. */
+/** Parses Cluster.MemberList from gRPC or JSON. */
 export function parseRoster(body: unknown): readonly EtcdPeer[] {
   return listOf(fieldsOf(body).members)
     .filter(isFields)
@@ -51,7 +51,7 @@ export function parseRoster(body: unknown): readonly EtcdPeer[] {
     }));
 }
 
-/** What the gateway says of an error: as `error` until 3.5, as `message` since. */
+/** Returns the gateway's error text, which is in `error` up to etcd 3.5 and in `message` in later versions. */
 export const saidOf = (body: unknown): string => textOf(fieldsOf(body).error) || textOf(fieldsOf(body).message);
 
 export function refusalOf(body: unknown, subject: string): StackError {

@@ -7,15 +7,15 @@ import { tlsOptions } from '../../kit/tls.ts';
 
 export type HeldChannel = {
   readonly channel: Channel;
-  /** Why the TLS handshake failed, of which grpc-js keeps only the text; null: it did not. */
+  /** The original TLS handshake error (grpc-js keeps only its text); null if the handshake did not fail. */
   handshakeError(): unknown;
   isDead(): boolean;
   close(): void;
 };
 
 /**
- * A gRPC channel whose sockets we hold: grpc-js itself leaves a handshake that hangs open for ever, and would give the
- * next client the hung connection from its pool.
+ * Opens a gRPC channel and tracks its sockets so that we can destroy them. grpc-js leaves a hung handshake open forever
+ * and would hand the hung connection from its pool to the next client.
  */
 export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
   const sockets = new Set<Socket>();
@@ -35,7 +35,7 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
   const create = trust._createSecureConnector.bind(trust);
   trust._createSecureConnector = (...given) => ({
     ...create(...given),
-    // grpc-js would connect once more after it was closed.
+    // Without this, grpc-js reconnects once more after the channel is closed.
     waitForReady: () => (closed ? Promise.reject(new Error('closed')) : Promise.resolve()),
     async connect(socket) {
       hold(socket);
@@ -78,9 +78,9 @@ function handshake(plain: Socket, endpoint: Endpoint, tls: Tls, hold: (socket: S
 }
 
 /**
- * Knocks: resolves once TCP connects, rejects with the socket's own error. Before a channel is opened, because a connect
- * that hangs inside grpc-js cannot be ended, and because a member that is down then costs no gRPC at all. A tunnel's
- * listener is ours and always there, so it is not knocked at.
+ * Resolves once a TCP connection succeeds, or rejects with the socket error. This runs before a channel is opened,
+ * because a connect that hangs inside grpc-js cannot be cancelled, and because it avoids gRPC entirely for a member
+ * that is down. Tunnels are skipped, since their listener is ours and always accepts.
  */
 export function knock(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
   if (isTunnel(endpoint.via)) return Promise.resolve();

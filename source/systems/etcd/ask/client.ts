@@ -10,10 +10,10 @@ import type { Probe } from '../../kit/probe.ts';
 import { parseRoster, parseStatus, rosterEveryMs } from './answers.ts';
 import { type HeldChannel, knock, openChannel } from './channel.ts';
 
-/** etcd's tokens live for 5 minutes. */
+/** Token refresh interval. etcd's auth tokens expire after 5 minutes. */
 const tokenEveryMs = 240_000;
 
-/** The etcd probe by gRPC: for members that want TLS or credentials, or have no JSON gateway. */
+/** Opens a gRPC probe, for etcd members that require TLS or credentials or have no JSON gateway. */
 export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<EtcdClaim> {
   const subject = subjectOf(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
@@ -26,7 +26,8 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
     open: (endpoint) => openClient(endpoint, access),
     async ask(connection) {
       const startedAt = performance.now();
-      // Later than ours, which closes the connection and leaves out time in which this process stood still; for the server.
+      // The server-side deadline. It is later than our timeout, which closes the connection and excludes process
+      // stalls.
       const deadline = Date.now() + 4 * deadlineMs;
       const fail = (error: unknown): never => {
         const cause = connection.handshakeError();
@@ -35,7 +36,7 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
       if (performance.now() - askedRosterAt > rosterEveryMs) {
-        // After the status: etcd3 closes the connection when this fails, as it does on a learner.
+        // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
         const answer = await orNull(list, Math.max(10, 0.8 * deadlineMs - (performance.now() - startedAt)));
         if (answer === null) connection.spend();
@@ -50,12 +51,12 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
 
 type Client = Connection & {
   ready(deadline: number): Promise<Etcd3>;
-  /** The next ask connects anew. */
+  /** Marks the connection as unusable, so that the next probe reconnects. */
   spend(): void;
   handshakeError(): unknown;
 };
 
-/** Connects at the first call of `ready`; with credentials it has a token before anything is asked. */
+/** Connects on the first call to `ready`. With credentials, it authenticates before sending any other request. */
 function openClient(endpoint: Endpoint, { tls, credentials: { username, password } }: Access): Client {
   const closing = new AbortController();
   let held: HeldChannel | null = null;
@@ -92,8 +93,8 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
 }
 
 /**
- * A token, or null where etcd wants none. Not by etcd3's own `auth`: that opens a connection of its own which is never
- * closed, and asks again without end when a token has expired.
+ * Returns an auth token, or null if authentication is disabled. We avoid etcd3's own `auth` option, because it opens a
+ * separate connection that is never closed and retries forever once a token has expired.
  */
 async function authenticate(client: Etcd3, name: string, password: string, deadline: number): Promise<string | null> {
   try {
@@ -104,7 +105,7 @@ async function authenticate(client: Etcd3, name: string, password: string, deadl
   }
 }
 
-/** etcd3 for this member alone, without its retries and its circuit breaker, which would hide an outage. */
+/** Creates an etcd3 client for one member, without retries or the circuit breaker, which would hide an outage. */
 function openEtcd3(endpoint: Endpoint, { channel }: HeldChannel, token: () => string | null): Etcd3 {
   return new Etcd3({
     hosts: `${endpoint.host}:${endpoint.port}`,
@@ -129,7 +130,7 @@ const sendToken =
     return call;
   };
 
-/** etcd3 keeps only the message of a gRPC error, and its class. */
+/** Classifies a gRPC error by its message and class, which are all that etcd3 preserves. */
 function explain(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
   if (error instanceof GRPCDeadlineExceededError) return failure('timeout', subject, error);

@@ -10,26 +10,26 @@ import { refusalOf, saidOf } from './answers.ts';
 
 export type EtcdGateway = {
   readonly subject: string;
-  /** One call, `/v3/kv/range` and the like, within the deadline. @throws StackError with etcd's own words */
+  /** Sends one request, such as `/v3/kv/range`, with a timeout. @throws StackError with etcd's own message */
   call(path: string, body: unknown, deadlineMs: number): Promise<Fields>;
   /**
-   * Watches keys and hands over each message, `{ header, events? }`; `created` among them. Resolves when etcd ends it.
-   * @throws StackError, or the socket's error
+   * Watches keys and passes each message, `{ header, events? }`, including the `created` one, to `onMessage`. Resolves
+   * when etcd ends the watch. @throws StackError, or the socket error
    */
   watch(request: EtcdWatch, onMessage: (result: Fields) => void): Promise<void>;
-  /** The member's whole database, piece by piece, 32 bytes of SHA-256 at its end. @throws StackError, or the socket's error */
+  /** Streams the member's whole database, followed by a 32-byte SHA-256 digest. @throws StackError, or the socket error */
   snapshot(onBytes: (bytes: Buffer) => Promise<void>, signal: AbortSignal): Promise<void>;
   close(): void;
 };
 
-/** Keys from `key` to before `range_end`, in base64; without it that key alone. */
+/** The keys from `key` up to but excluding `range_end`, both in base64. Without `range_end`, only `key` itself. */
 export type EtcdRange = { readonly key: string; readonly range_end?: string };
-/** `progress_notify`: told each ten minutes how far everything has been handed over (etcd api/etcdserverpb/rpc.proto). */
+/** With `progress_notify`, etcd reports the delivered revision every ten minutes (etcd api/etcdserverpb/rpc.proto). */
 export type EtcdWatch = EtcdRange & { readonly start_revision?: string; readonly progress_notify?: boolean };
 
 /**
- * etcd's JSON gateway at one member, also with TLS and with credentials (etcd-io/website, dev-guide/api_grpc_gateway):
- * the token is had at the first call, and lasts 5 minutes unless it is used.
+ * Opens a client for one member's JSON gateway, with optional TLS and credentials (etcd-io/website,
+ * dev-guide/api_grpc_gateway). The auth token is fetched on the first call and expires after 5 minutes without use.
  */
 export function openEtcdGateway(access: Access): EtcdGateway {
   const { credentials, endpoint, tls } = access;
@@ -54,7 +54,7 @@ export function openEtcdGateway(access: Access): EtcdGateway {
     }
   }
 
-  /** Null where etcd wants none. */
+  /** Returns an auth token, or null if there are no credentials or authentication is disabled. */
   async function authenticate(deadlineMs: number): Promise<string | null> {
     const { username, password } = credentials;
     if (username === null || password === null) return null;
@@ -74,7 +74,7 @@ export function openEtcdGateway(access: Access): EtcdGateway {
     }
   }
 
-  /** With a token that is new after one was not taken. */
+  /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
   async function introduced<T>(deadlineMs: number, ask: () => Promise<T>): Promise<T> {
     await introduce(deadlineMs);
     try {
@@ -118,13 +118,13 @@ export function openEtcdGateway(access: Access): EtcdGateway {
 export const base64 = (text: string): string => Buffer.from(text).toString('base64');
 export const fromBase64 = (value: unknown): string => Buffer.from(textOf(value), 'base64').toString();
 
-/** Every key that begins with this one. */
+/** Returns the range of all keys with this prefix. */
 export function withPrefix(prefix: string): EtcdRange {
   const end = Buffer.from(prefix);
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;
   return { key: base64(prefix), range_end: end.toString('base64') };
 }
 
-/** Those from one to before another; `until` left out: that key alone. */
+/** Returns the range from `key` up to but excluding `until`, or only `key` if `until` is omitted. */
 export const fromKey = (key: string, until?: string): EtcdRange =>
   until === undefined ? { key: base64(key) } : { key: base64(key), range_end: base64(until) };

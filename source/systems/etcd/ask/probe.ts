@@ -8,11 +8,10 @@ import type { Probe } from '../../kit/probe.ts';
 import { parseRoster, parseStatus, refusalOf, rosterEveryMs } from './answers.ts';
 
 /**
- * Asks one etcd member for its status, each time, and for the member list as it has it, every 5 s. Both are local reads,
- * so they answer without a quorum. Alarms are taken from the status: asking for them goes through Raft.
- *
- * By etcd's JSON gateway, which is always on unless somebody turned it off: half the processor time of gRPC and 18 MB
- * less. Where it is off, and where credentials or TLS are wanted, by etcd3.
+ * Opens a probe that fetches one etcd member's status on every poll and its member list every 5 s. Both are local
+ * reads, so they work without a quorum. Alarms come from the status, because the alarm API goes through Raft. The probe
+ * prefers the JSON gateway (on by default), which needs half the CPU time of gRPC and 18 MB less memory. It uses etcd3
+ * if the gateway is disabled or if credentials or TLS are required.
  */
 export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdClaim> {
   const plain = !access.tls && access.credentials.password === null;
@@ -32,7 +31,7 @@ export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdCla
       try {
         return await probe.ask();
       } catch (error) {
-        // With a port of its own for HTTP (`--listen-client-http-urls`) etcd speaks gRPC alone at this one.
+        // With a separate HTTP port (`--listen-client-http-urls`), etcd serves only gRPC on this port.
         const isOther = error instanceof StackError && (error.cause === noGateway || error.kind === 'garbage');
         if (!isOther || !byGateway) throw error;
         byGateway = false;
@@ -48,7 +47,7 @@ export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdCla
   };
 }
 
-/** Marks the one refusal that is no news about the member. */
+/** Marks the "no JSON gateway" error, which does not indicate that the member is unhealthy. */
 const noGateway = new Error('etcd runs without its JSON gateway');
 
 function openGatewayProbe(access: Access, deadlineMs: number): Probe<EtcdClaim> {

@@ -5,14 +5,14 @@ import type { EtcdGateway, EtcdRange } from './gateway.ts';
 
 const reopenMs = 250;
 
-/** Keys that are watched at several members at once, and how far: up to `through` everything has been handed over. */
+/** A key range watched on several members at once. All events up to the revision `through` have been delivered. */
 export type WatchedRange = EtcdRange & {
   through: bigint;
-  /** Watches that stand now. */
+  /** Number of open watches. */
   standing: number;
-  /** When the last of them died, monotonic ms; null: one stands, or none ever has. */
+  /** When the last open watch ended, in monotonic ms; null if one is open or none has been opened yet. */
   lostAt: number | null;
-  /** What was so when one stood again, although nobody watched: its time is not known, whoever tells it. */
+  /** Revisions up to `until` were written while no watch was open (from `since` on), so their exact time is unknown. */
   late: { readonly until: bigint; readonly since: number } | null;
 };
 
@@ -20,19 +20,19 @@ export type StreamOptions = {
   readonly gateway: EtcdGateway;
   readonly range: WatchedRange;
   readonly signal: AbortSignal;
-  /** Longest pause before it is tried again. */
+  /** Maximum delay before a retry. */
   readonly patienceMs: number;
   readonly read: (event: Fields, at: number, lateSince: number | undefined) => void;
-  /** It stands. `brokenAt`: since when it did not, monotonic ms; null: it is the first time. */
+  /** Called when the watch opens. `brokenAt` is when it was interrupted, in monotonic ms; null on the first open. */
   readonly onOpen: (brokenAt: number | null, result: Fields) => void;
   readonly onEnd: () => void;
-  /** etcd has no longer what follows `through`, only what follows this. */
+  /** Called when etcd has compacted the revisions after `through`; history is only available from `to` on. */
   readonly onCompacted: (from: bigint, to: bigint) => void;
 };
 
 /**
- * Watches a range at one member until aborted. One that dies is opened again from where all watches of the range together
- * have come to, so that nothing is lost and nothing read twice.
+ * Watches a range on one member until aborted. A watch that ends is reopened from the latest revision that any watch of
+ * the range has delivered, so that no event is lost or read twice.
  */
 export async function keepStream(options: StreamOptions): Promise<void> {
   const { gateway, range, signal, patienceMs, read, onOpen, onEnd, onCompacted } = options;
@@ -59,7 +59,7 @@ export async function keepStream(options: StreamOptions): Promise<void> {
         unwatchedSince = range.late?.since ?? null;
         onCompacted(from, BigInt(compacted));
       }
-      // The connection would stay, with nothing watched on it.
+      // Throw, because otherwise the connection would stay open without a watch.
       if (result.canceled === true) throw new StackError('closed', `${gateway.subject} has ended the watch`);
       const floor = range.through;
       const events = listOf(result.events).map(fieldsOf);
@@ -69,7 +69,7 @@ export async function keepStream(options: StreamOptions): Promise<void> {
         range.through = newest(range.through, revision);
         read(event, at, range.late !== null && revision <= range.late.until ? range.late.since : undefined);
       }
-      // Told between two events: so far it has handed over everything. After a start that lies ahead it is not so yet.
+      // A progress notification means that everything up to its revision was delivered. A `created` message does not.
       if (events.length === 0 && result.created !== true) {
         range.through = newest(range.through, revisionOf(result));
       }
@@ -89,6 +89,6 @@ export async function keepStream(options: StreamOptions): Promise<void> {
   }
 }
 
-/** Of the store, when it answered. */
+/** Returns the store's revision at the time of the response. */
 export const revisionOf = (result: Fields): bigint => BigInt(textOf(fieldsOf(result.header).revision) || '0');
 const newest = (a: bigint, b: bigint): bigint => (a > b ? a : b);

@@ -10,12 +10,12 @@ const deadlineMs = 300;
 type Event = NonNullable<Push['event']>;
 const openDeadlineMs = 1_500;
 
-/** What one member answered; ids are hex. */
+/** One member's status response; ids are hex. */
 export type EtcdAnswer = { readonly memberId: string; readonly leaderId: string | null; readonly term: number };
 
 /**
- * Asks each etcd member every 100 ms whom it follows: there is nothing that pushes it. Each over a connection of its own,
- * for 300 ms at most, so that one that hangs holds nobody up. Resolves when each has answered or failed once.
+ * Polls each etcd member for its leader every 100 ms, because etcd does not push leader changes. Each member has its
+ * own connection and a 300 ms timeout, so a hung member delays no other. Resolves once each has responded or failed.
  */
 export async function watchEtcd(access: readonly Access[], tell: (push: Push) => void): Promise<Watching> {
   const etcd = etcdOf(access);
@@ -36,8 +36,8 @@ const namesOf = (access: readonly Access[]): readonly string[] => access.map(({ 
 const attentionMs = 5_000;
 
 /**
- * The same for who watches all day: asks so often only for 5 s after `attend`, when something may have happened, and once
- * when members change. In between a poll by the second tells.
+ * A cheaper `watchEtcd` for continuous monitoring: it polls fast only for 5 s after `attend` signals a possible change,
+ * and once when the members change. The regular one-second poll covers the time in between.
  */
 export function attendEtcd(tell: (push: Push) => void) {
   let etcd: readonly Access[] = [];
@@ -84,7 +84,7 @@ function poll(gateway: EtcdGateway, name: string, read: ReturnType<typeof status
       const status = await gateway.call('/v3/maintenance/status', {}, patience);
       read(name, parseStatus(status, name), performance.now());
     } catch {
-      read(name, null, performance.now()); // silence is not a claim: the others tell
+      read(name, null, performance.now()); // no response is not a vote: the other members decide
     } finally {
       busy = false;
       patience = deadlineMs;
@@ -101,8 +101,8 @@ function poll(gateway: EtcdGateway, name: string, read: ReturnType<typeof status
 }
 
 /**
- * From answers to signals. Detected: a member that answers follows nobody, or somebody else. Elected: a majority of all
- * members agree on one leader, other than before or in a later term; who does not answer agrees with nobody.
+ * Turns status responses into signals. `detected`: a responding member has no leader or a different one. `elected`: a
+ * majority of all members agree on a leader in a later term. A member that does not respond counts for no leader.
  */
 export function statusReader(names: readonly string[], tell: (push: Push) => void) {
   const latest = new Map<string, EtcdAnswer | null>();

@@ -8,17 +8,18 @@ import type { EtcdFacts } from './examined.ts';
 const docs = 'https://etcd.io/docs/v3.5';
 
 /**
- * etcd asks for 10 ms (tuning.md), which a laptop's disk misses every day without harm. From its heartbeat of 100 ms on,
- * entries come late and leaders are doubted; the buckets are powers of two, and this is the first that lies behind it.
+ * etcd recommends 10 ms (tuning.md), which laptop disks routinely miss without harm. Above the 100 ms heartbeat,
+ * entries arrive late and followers start elections. The histogram buckets are powers of two, and 128 is the first
+ * above 100.
  */
 const slowFsyncMs = 128;
-/** Of its quota. */
+/** Fraction of the space quota. */
 const nearlyFull = 0.8;
-/** etcd's own alert is at 16 (contrib/mixin, etcdHighNumberOfLeaderChanges: 4 in 15 minutes); drills make a few. */
+/** etcd's own alert fires at 4 in 15 minutes (contrib/mixin, etcdHighNumberOfLeaderChanges). Drills cause a few. */
 const manyChangesPerHour = 10;
 const hourMs = 3_600_000;
 
-/** What is wrong with etcd: its disks, its space, its voters. */
+/** Doctor checks for etcd's disks, space and voting members. */
 export const etcdChecks: readonly Check[] = [
   {
     id: 'etcd.slow-disk',
@@ -125,7 +126,7 @@ function clusters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
 function churn(etcd: readonly EtcdFacts[]): readonly Ailment[] {
   const counted = etcd.flatMap(({ member, leaderChanges, uptimeMs }) => {
     if (leaderChanges === null || uptimeMs === null) return [];
-    // In the first hour they count as an hour's; the first change is the first leader.
+    // An uptime of less than an hour counts as one hour. The first change is the initial election.
     return [
       { member, changes: leaderChanges, uptimeMs, perHour: (leaderChanges - 1) / Math.max(1, uptimeMs / hourMs) },
     ];
@@ -136,7 +137,7 @@ function churn(etcd: readonly EtcdFacts[]): readonly Ailment[] {
   return [{ level: 'warning', subject: null, text, how: 'GET /metrics: etcd_server_leader_changes_seen_total' }];
 }
 
-/** As each cluster that there is tells it: members that were torn apart have lists of their own. */
+/** Checks each distinct member list, because members that were split into separate clusters have different lists. */
 function evenVoters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
   const lists = etcd.flatMap(({ roster }) => {
     const voters = (roster ?? []).filter(({ learner }) => !learner).map(({ memberId }) => memberId);
@@ -152,7 +153,7 @@ function evenVoters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
 
 function learners(etcd: readonly EtcdFacts[]): readonly Ailment[] {
   const known = etcd.flatMap(({ roster }) => roster ?? []).filter(({ learner }) => learner);
-  // One that never started has no name yet.
+  // A member that has never started has no name yet.
   const names = new Set(known.map(({ name, memberId }) => name || memberId));
   return [...names].map((member) => {
     const text = 'it is a learner: it has no vote';

@@ -11,10 +11,10 @@ import { parseRoster } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import type { EtcdFacts } from './examined.ts';
 
-/** Fewer writes than that tell little of a disk: one hiccup at the start would be the slowest of a hundred. */
+/** With fewer fsyncs than this, a single slow one at startup would determine the 99th percentile. */
 const fewestFsyncs = 100;
 
-/** One etcd member: its status, its metrics, and the disk under its data. null when it tells neither of the first two. */
+/** Reads a member's status, metrics and data device. Returns null if neither status nor metrics can be read. */
 export async function readEtcd(asked: ExaminedMember, now: number, unread: Unread): Promise<EtcdFacts | null> {
   const { access, details, engine } = asked;
   const { name } = access.member;
@@ -70,7 +70,7 @@ async function readMetrics({ endpoint, member, tls }: Access): Promise<string> {
 
 type Measured = Pick<EtcdFacts, 'quotaBytes' | 'leaderChanges' | 'uptimeMs' | 'fsyncP99Ms'>;
 
-/** Prometheus' text format (etcd server/etcdserver/metrics.go, server/storage/wal/metrics.go). */
+/** Parses the Prometheus text format (etcd server/etcdserver/metrics.go, server/storage/wal/metrics.go). */
 export function parseEtcdMetrics(text: string, now: number): Measured {
   const one = (name: string) => numberOrNull(new RegExp(`^${name}(?:\\{[^}]*\\})? (\\S+)$`, 'm').exec(text)?.[1]);
   const startedAt = one('process_start_time_seconds');
@@ -82,7 +82,7 @@ export function parseEtcdMetrics(text: string, now: number): Measured {
   };
 }
 
-/** The upper end of the bucket that the 99th of a hundred is in, ms; infinite in the last one. */
+/** Returns the upper bound of the bucket with the 99th percentile, in ms; `MAX_SAFE_INTEGER` for the +Inf bucket. */
 function percentile99(text: string, name: string): number | null {
   const bucket = new RegExp(`^${name}_bucket\\{(?:[^}]*,)?le="([^"]+)"[^}]*\\} (\\S+)$`, 'gm');
   const buckets = [...text.matchAll(bucket)].map(([, le, count]) => ({ le, count: Number(count) }));
@@ -92,7 +92,7 @@ function percentile99(text: string, name: string): number | null {
   return found === '+Inf' ? Number.MAX_SAFE_INTEGER : Math.round(1_000 * Number(found));
 }
 
-/** The device as the kernel numbers it. An image without `stat` does not tell. */
+/** Returns the kernel's device number for the data directory. Fails if the image has no `stat`. */
 async function readDevice(engine: Engine, { argv, env, mounts, container }: ContainerDetails): Promise<string | null> {
   const args = commandsOf(argv, env).flatMap((command) => command.args);
   const only = mounts?.length === 1 ? mounts[0]?.destination : undefined;

@@ -13,7 +13,7 @@ import {
 } from '../../kit/drills/breakable.ts';
 import { predictEtcd, usualElectionMs } from './predict.ts';
 
-/** Long enough for a Patroni with its default loop_wait and retry_timeout to give up. */
+/** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
 const untilReadOnly = 30_000;
 const noLeader = 'no etcd leader can be seen: wait until there is one';
 
@@ -29,12 +29,12 @@ export const drills: Breakable = {
           .map(({ name }) => name),
       missing: 'etcd has no follower that answers: start another member',
     },
-    /** Begins with the leader. */
+    /** The leader comes first. */
     majority: {
       of({ etcd }) {
         if (etcd?.leader == null) return [];
         const voters = etcd.members.filter((row) => !row.learner && row.name !== etcd.leader).toSorted(byName);
-        // So many that fewer than needed are left, which an even number reaches sooner.
+        // Kill just enough members to lose the quorum. In an even-sized cluster, half of them is enough.
         const lost = etcd.quorum.size - etcd.quorum.needed + 1;
         return [etcd.leader, ...voters.map((row) => row.name)].slice(0, lost);
       },

@@ -12,10 +12,10 @@ import { messageOf, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, listOf, textOf } from '../../kit/fields.ts';
 import { base64, fromBase64, openEtcdGateway, withPrefix } from '../ask/gateway.ts';
 
-/** An answer of the final read stays well below 1 MiB. */
+/** Keeps each response of the final read well below 1 MiB. */
 const pageSize = 2000;
 
-/** One key per id, by etcd's JSON gateway; any member takes writes for the cluster. */
+/** A ledger store with one key per id, written through etcd's JSON gateway. Any member accepts writes for the cluster. */
 export function openEtcdStore(access: readonly Access[], run: string): LedgerStore {
   const prefix = `paws-top/ledger/${run}/`;
   const range = withPrefix(prefix);
@@ -47,11 +47,11 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
     spread: true,
     mostHung: Number.POSITIVE_INFINITY,
     connect: (member) => openLine(wayTo(access, member), prefix),
-    /** Nothing to make; but it says now whether there is a gateway, and whether it lets us in. */
+    /** There is nothing to create, but this fails early if the gateway is missing or rejects our credentials. */
     async prepare() {
       await askAny('/v3/kv/range', { ...range, count_only: true });
     },
-    /** Linearizable, as etcd's ranges are unless told otherwise; all pages of one revision. */
+    /** The read is linearizable (etcd's default for ranges), and all pages come from the same revision. */
     async read(member) {
       const way = wayTo(access, member);
       const request = { ...range, keys_only: true, limit: pageSize };
@@ -85,7 +85,7 @@ function openLine(way: Access, prefix: string): Line {
   const gateway = openEtcdGateway(way);
   let dead = false;
   return {
-    /** A local read, which makes the connection that the writes then use; whoever answers takes writes for the cluster. */
+    /** A local read that opens the connection for later writes. Any member that responds accepts writes. */
     async check() {
       await gateway.call('/v3/maintenance/status', {}, choreDeadlineMs);
       return true;
@@ -105,9 +105,10 @@ function openLine(way: Access, prefix: string): Line {
 }
 
 /**
- * Refused or turned away: nothing was sent, or nothing let in. `too many requests` is said before anything is proposed.
- * Everything else may still be applied: no leader, a leader that changed, a request that timed out, even `database space
- * exceeded`, with which a member that applies it answers too (etcd: server/etcdserver/apply.go, quotaApplierV3).
+ * Classifies a write error. Connection refused, unauthorized and `too many requests` occur before anything is proposed,
+ * so the write failed. Any other write may still be applied: no leader, leader change, timeout, and even `database
+ * space exceeded`, which a member also returns when it applies the write (etcd: server/etcdserver/apply.go,
+ * quotaApplierV3).
  */
 function classify(error: unknown, subject: string): Answer {
   const { kind, message } = socketFailure(subject, error);

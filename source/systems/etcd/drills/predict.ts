@@ -11,10 +11,10 @@ import {
 } from '../../kit/drills/prediction-steps.ts';
 import type { Fault, Prediction } from '../../kit/drills/types.ts';
 
-/** etcd's own default (etcd server/embed/config.go), ms. */
+/** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const usualElectionMs = 1_000;
 
-/** Who of etcd is taken away, and what that means for it. `stands`: a quorum is left. */
+/** Describes how the faults affect etcd. `leader` is the fault on the leader; `stands` is true if a quorum remains. */
 export function etcdLoss({ broken, seen }: Question): {
   readonly leader: Fault | null;
   readonly stands: boolean;
@@ -36,11 +36,11 @@ export function election(electionMs: number): Step {
   return step(least, most + 500, text);
 }
 
-/** Back from nothing: members start and elect among themselves. */
+/** The step in which restarted members elect a leader after a quorum loss. */
 export const elected = (electionMs: number): Step =>
   step(0, 3 * electionMs + 500, `then etcd elects within ${seconds(3 * electionMs + 500)}`);
 
-/** Writes through etcd. `electionMs` is its election timeout. */
+/** Predicts the downtime of writes to etcd. */
 export function predictEtcd(question: Question): Prediction {
   const { broken, facts } = question;
   const { etcdElectionMs = usualElectionMs } = facts;

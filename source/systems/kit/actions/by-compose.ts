@@ -9,14 +9,14 @@ const cliDeadlineMs = 30_000;
 
 type How = { readonly what: string; readonly signal?: AbortSignal };
 
-/** Runs Compose with every profile of the file switched on. @throws StackError `rejected`, with its words */
+/** Runs Compose with all of the file's profiles enabled. @throws StackError `rejected`, with Compose's output */
 export async function byCompose(means: ActionMeans, words: readonly string[], { what, ...how }: How): Promise<void> {
   const compose = await means.compose();
   const run = compose.with(profilesOf(compose.project.file));
   requireSuccess(await run(words, { timeoutMs: composeDeadlineMs, ...how }), what);
 }
 
-/** Whether these words for one container would also start or make anew others; so where Compose can't tell. */
+/** Whether this Compose command for one container would also start or recreate others; true if that cannot be checked. */
 export async function reachesFurther(
   means: ActionMeans,
   words: readonly string[],
@@ -29,7 +29,7 @@ export async function reachesFurther(
   });
 }
 
-/** Runs the engine's own program. @throws StackError `rejected`, with its words */
+/** Runs the engine's CLI (`docker` or `podman`). @throws StackError `rejected`, with the CLI's output */
 export async function byCli(means: ActionMeans, words: readonly string[], { what, ...how }: How): Promise<void> {
   requireSuccess(await means.cli(words, { timeoutMs: cliDeadlineMs, ...how }), what);
 }

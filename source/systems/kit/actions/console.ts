@@ -1,37 +1,36 @@
 import type { Access, ContainerDetails } from '../../../engine/types.ts';
 
-/** What is run inside a container. Secrets are in `env` only, of which a command line carries the names. */
+/** A command to run inside a container. Secrets appear only in `env`; the command line contains just their names. */
 export type ConsoleCommand = {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** As people call it: `psql`, `bash`. */
+  /** The display name, such as `psql` or `bash`. */
   readonly name: string;
-  /** How it is left. */
+  /** A hint on how to exit the console. */
   readonly leave: string;
-  /** It ends with its own status; a shell ends with that of whatever was typed last. */
+  /** True if the exit status is the command's own; a shell exits with the status of the last command typed. */
   readonly ownStatus: boolean;
 };
 
-/** What a console of a member is made from. */
 export type ConsoleGround = {
   readonly access: Access;
   readonly details: ContainerDetails;
-  /** The client that the image has. */
+  /** The client program found in the image. */
   readonly client: string;
-  /** null: the image has none. */
+  /** Null if the image has no shell. */
   readonly shell: readonly string[] | null;
 };
 
-/** A console as whoever may do everything there. */
+/** A console with superuser access to a member. */
 export type SystemConsole = {
-  /** Programs of which any will do, the best first. */
+  /** Usable client programs, in order of preference. */
   readonly clients: readonly [string, ...string[]];
   readonly command: (ground: ConsoleGround) => ConsoleCommand;
 };
 
 export const leaveShell = 'exit or Ctrl+D';
 
-/** Commands one after the other, then a shell; where there is none, only the first of them. */
+/** Runs the commands in sequence and then starts a shell. Without a shell, only the first command runs. */
 export function thenShell(
   commands: readonly string[],
   { shell }: ConsoleGround,

@@ -2,8 +2,8 @@ import type { ActionMeans } from '../types.ts';
 import type { Begun } from './leaving.ts';
 
 /**
- * Does work that changes settings for as long as it takes: how they were stands in the journal before, and is put back
- * whatever fails, the last first; where it can't be, it stays there. @throws what the work throws, StackError
+ * Runs `work` with temporarily changed settings. The old values are journaled first and always restored, in reverse
+ * order. If restoring fails, the journal entry remains. @throws the error of `work`, or StackError
  */
 export async function forAWhile<T>(
   { means, say }: { readonly means: Pick<ActionMeans, 'keep'>; readonly say: (text: string) => void },

@@ -2,18 +2,18 @@ import { StackError } from '../../../base/errors.ts';
 import type { Running } from '../types.ts';
 import type { Leadership, Moving } from './operations.ts';
 
-/** Patroni needs a loop or two until another replica confirms commits. */
+/** Patroni needs one or two loops to make another replica the synchronous standby. */
 const heirDeadlineMs = 45_000;
 export const takenDeadlineMs = 45_000;
 
 /**
- * Has who leads a system hand over to the best of those that stay, and resolves when the other leads. Nobody leads: nothing
- * to do. @throws StackError
+ * Switches leadership over to the best remaining candidate, and resolves once the leader has changed. Does nothing if
+ * there is no leader. @throws StackError
  */
 export async function handOver(
   running: Moving & Pick<Running, 'seen'>,
   leadership: Leadership,
-  /** null: the best; they that are named in `without` are not asked. */
+  /** A null `to` selects the best candidate. Members listed in `without` are excluded. */
   { to = null, without = [] }: { readonly to?: string | null; readonly without?: readonly string[] } = {},
 ): Promise<void> {
   const { means, say, signal } = running;

@@ -3,21 +3,18 @@ import type { Running, Seen, Target } from '../types.ts';
 import type { Operations } from './operations.ts';
 import { containerRow, memberBehind } from './targets.ts';
 
-/** A member that was started is given so long until it is well again, ms. */
+/** Time allowed for a started member to become healthy, in ms. */
 export const wellDeadlineMs = 120_000;
-/** A system is given so long until who is left has found together, ms. */
+/** Time allowed for a system's remaining members to stabilise, in ms. */
 const settledDeadlineMs = 60_000;
 
-/** A reason without its figures, which move: `out of space (…)` is the same one at 15M and at 8M. */
+/** Masks the numbers in a reason, so that `out of space (…)` counts as the same reason at 15M and at 8M. */
 const gist = (text: string): string => text.replace(/\d[\d.,]*/g, '…');
 
 const gistsOf = ({ report }: Seen): ReadonlySet<string> =>
   new Set(report.verdict.reasons.map(({ text }) => gist(text)));
 
-/**
- * Whether a container runs and is healthy, and its member has answered since (epoch ms) with nothing to say against it but
- * what was known.
- */
+/** Whether the container is healthy and its member has responded after `since` (epoch ms) with only `known` problems. */
 function isWell(target: Target, seen: Seen, since: number, known: ReadonlySet<string>): boolean {
   const row = containerRow(target, seen);
   if (row?.state !== 'running' || row.health === 'starting' || row.health === 'unhealthy') return false;
@@ -30,7 +27,7 @@ function isWell(target: Target, seen: Seen, since: number, known: ReadonlySet<st
   );
 }
 
-/** Resolves when it is well again, or as ill as `before`, where that is no matter. @throws StackError `timeout` */
+/** Waits until the target is healthy, ignoring problems that it already had in `before`. @throws StackError `timeout` */
 export async function untilWell(
   { means, signal }: Running,
   target: Target,
@@ -45,13 +42,13 @@ export async function untilWell(
   });
 }
 
-/** What is said against a system as a whole. */
+/** Returns the reasons that concern a system as a whole rather than one member. */
 export const clusterReasons = (system: System, { report }: Seen): readonly string[] =>
   report.verdict.reasons
     .filter((reason) => reason.system === system && reason.member === undefined)
     .map(({ text }) => text);
 
-/** Resolves when nothing is said against the system as a whole that was not said before. @throws StackError `timeout` */
+/** Waits until the system as a whole has no problems other than those it had before. @throws StackError `timeout` */
 export async function untilSettled(
   { means, signal }: Running,
   system: System,

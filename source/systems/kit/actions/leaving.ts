@@ -4,71 +4,72 @@ import type { Reason } from '../../../stack/report.ts';
 import type { Fields } from '../fields.ts';
 import type { ActionMeans, ActionUndo, Seen } from '../types.ts';
 
-/** What is done to whom, in order. Each is awaited by its condition before the next begins. */
+/** One step of a profile change. Steps run in order, and each must meet its condition before the next begins. */
 export type ProfileStep = {
   /**
-   * start: Compose starts these services; those of the profile that come, or absent ones without whom nobody may lead. remove:
-   * container stopped and removed; its volumes stay. await: until the verdict is ok. Others are the systems' own.
+   * `start`: Compose starts the new profile's services, or absent ones that are needed to elect a leader. `remove`:
+   * stops and removes the container but keeps its volumes. `await`: waits for an ok verdict. Systems define other
+   * kinds.
    */
   readonly kind: string;
-  /** Services or members concerned, in their order; who gets it first, then who has it, for a switchover. */
+  /** The affected services or members, in order. For a switchover: the new leader, then the current one. */
   readonly names: readonly string[];
-  /** A sentence: `patroni1 takes over from patroni3`. */
+  /** A description, such as `patroni1 takes over from patroni3`. */
   readonly text: string;
-  /** The request or command, word for word; '' for waiting. */
+  /** The exact request or command; '' for a step that only waits. */
   readonly literal: string;
 };
 
-/** What a system has to say and to do when members of the stack leave for good, as in a change of profile. */
+/** A system's checks and steps for removing members permanently, as in a profile change. */
 export type Leaving = {
-  /** Of its live configuration, what a plan depends on. @throws StackError when nobody tells */
+  /** Reads the live settings that a plan depends on. @throws StackError if no member responds */
   readonly settings?: (access: readonly Access[]) => Promise<Fields>;
-  /** An earlier change is still taking effect, so that a plan might be another in a moment. */
+  /** Whether an earlier change is still taking effect, so that the plan may soon be different. */
   readonly settling?: (seen: Seen, settings: Fields) => boolean;
-  /** Why members can't leave, whoever leads, a sentence; null: they can. */
+  /** Returns a message explaining why the members cannot be removed, regardless of the leader; null if they can. */
   readonly obstacle?: (parting: Parting) => string | null;
-  /** The leadership that has to move since its holder leaves; a sentence: why it can't; null: none has to. */
+  /** Plans a switchover if the leader is removed. Returns a message if that is impossible, or null if none is needed. */
   readonly move?: (parting: Parting) => Move | string | null;
-  /** What its clients notice beside that, and what is no longer redundant: sentences. */
+  /** Returns messages about other effects on clients and about lost redundancy. */
   readonly effects?: (seen: Seen | null, sizes: Sizes) => readonly string[];
   readonly forget?: Forgetting;
 };
 
 export type Parting = {
   readonly seen: Seen;
-  /** By a member's name. */
+  /** Whether the member with this name remains. */
   readonly stays: (name: string) => boolean;
-  /** Members of a system that stands on it stay. */
+  /** True if members of a system that depends on this one remain. */
   readonly needed: boolean;
-  /** Empty: not asked. */
+  /** Empty if the settings were not queried. */
   readonly settings: Fields;
 };
 
-/** Whether any leave or come, and how many the profile has then. */
+/** Whether any members are removed (`leave`) or added (`come`), and how many there are afterwards (`left`). */
 export type Sizes = { readonly leave: boolean; readonly come: boolean; readonly left: number };
 
-/** A leadership that moves, and how. Members' names. */
+/** A planned switchover. `from` and `to` are member names. */
 export type Move = {
   readonly system: System;
   readonly from: string;
   readonly to: string;
-  /** Whether `to` could take over now; false: it is still coming. */
+  /** Whether `to` could take over now; false if it is still starting. */
   readonly ready: boolean;
-  /** What clients notice, a sentence. */
+  /** A message describing the effect on clients. */
   readonly effect: string;
   readonly steps: (settings: Fields) => readonly ProfileStep[];
-  /** Looks at what it is going to change. @throws StackError */
+  /** Reads the current state of the settings that the switchover will change. @throws StackError */
   readonly begin: (access: readonly Access[]) => Promise<Begun>;
-  /** Whether the former leader may be stopped without leaving anything half done behind; left out: at once. */
+  /** Whether the former leader can be stopped without leaving work unfinished. If omitted, it can be stopped at once. */
   readonly follows?: (seen: Seen) => boolean;
 };
 
 export type Begun = {
-  /** Of what is changed for a while: for the journal; null: nothing is. */
+  /** The journal step that undoes the temporary changes; null if there are none. */
   readonly undo: ActionUndo | null;
-  /** Does that, whatever came of it; resolves with a sentence, null when all was right. @throws StackError */
+  /** Reverts the temporary changes, whatever the outcome. Returns a message, or null if not needed. @throws StackError */
   readonly putBack: () => Promise<string | null>;
-  /** Resolves once the other leads. @throws StackError */
+  /** Resolves once the new leader has taken over. @throws StackError */
   readonly run: (moving: MoveMeans) => Promise<void>;
 };
 
@@ -76,18 +77,18 @@ export type MoveMeans = {
   readonly means: ActionMeans;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
-  /** A step as it begins, by its kind. */
+  /** Called with the kind of each step as it begins. */
   readonly onStep: (kind: string) => void;
-  /** Awaited before clients notice anything: one leadership moves after the other. Rejects where that one did not. */
+  /** Await this before affecting clients, so that switchovers run one at a time. Rejects if the previous one failed. */
   readonly turn: () => Promise<void>;
 };
 
-/** Those who stay have to be told that others are gone for good. */
+/** Makes the remaining members forget the members that were permanently removed. */
 export type Forgetting = {
   readonly kind: string;
-  /** `names`: services of those that stay and run; null: nothing to forget. */
+  /** `names` are the remaining running services. Returns null if there is nothing to forget. */
   readonly step: (names: readonly string[], gone: ReadonlySet<string | null>, seen: Seen | null) => ProfileStep | null;
-  /** Whether it would help against all of these, and how it is told then; null: it would not. */
+  /** Returns a message if forgetting would resolve all of these reasons, otherwise null. */
   readonly cures: (reasons: readonly Reason[]) => string | null;
   readonly run: (
     means: ActionMeans,
@@ -95,7 +96,7 @@ export type Forgetting = {
   ) => Promise<unknown>;
 };
 
-/** `Redis has one member and no spare`, where some of it leave. */
+/** Returns a warning such as `Redis has one member and no spare` if removing members leaves at most one. */
 export function redundancy(word: string, { leave, left }: Sizes): readonly string[] {
   if (!leave || left > 1) return [];
   return [left === 0 ? `${word} is there no more` : `${word} has one member and no spare`];

@@ -3,48 +3,47 @@ import type { ComposeService } from '../../../engine/compose/compose-file.ts';
 import type { Run } from '../../../engine/run.ts';
 import type { Access } from '../../../engine/types.ts';
 
-/** A member as the compose file has it, whether it runs or not. */
+/** A member that the compose file defines, whether or not it is running. */
 export type Rostered = {
   readonly service: string;
   readonly role: System;
-  /** Belongs to the profile that is wanted. */
+  /** The member belongs to the requested profile. */
   readonly stays: boolean;
-  /** Its data is still there; true where that can't be known. */
+  /** The member's data still exists; true if that cannot be determined. */
   readonly hasData: boolean;
-  /** Names and addresses that its system and others may know it by, lower case. */
+  /** The names and addresses by which other members may know it, in lower case. */
   readonly addresses: readonly string[];
 };
 
-/** Who must be started although the profile has not got them, so that those who stay may lead. */
+/** Members outside the profile that must be started so that the profile's members can elect a leader. */
 export type Needed = {
-  /** Services; empty: nobody. */
   readonly services: readonly string[];
-  /** A sentence: because of what, or what is lost; null: nothing to say. */
+  /** A message with the reason, or with the data that is lost; null if there is nothing to report. */
   readonly why: string | null;
 };
 
 export const nobodyElse: Needed = { services: [], why: null };
 
-/** Whom a system needs that starts again from the data that it left. Asked only where absent members have some. */
+/** Determines which members a system needs in order to restart from its old data. Used only if absent members have data. */
 export type Needs = {
-  /** Before anything starts; null: the data does not tell. */
+  /** Decides from the stored data, before anything starts; null if the data is inconclusive. */
   readonly byData?: (ground: DataGround) => Promise<Needed | null>;
-  /** Once the profile's own members run, and can be asked; null: nobody tells. */
+  /** Decides by querying the profile's members once they run; null if none responds. */
   readonly byMembers: (ground: DataGround & { readonly access: readonly Access[] }) => Promise<Needed | null>;
 };
 
 export type DataGround = {
   readonly roster: readonly Rostered[];
-  /** Of the compose file. */
+  /** The services of the compose file. */
   readonly services: readonly ComposeService[];
-  /** Services that run. */
+  /** The running services. */
   readonly running: ReadonlySet<string | null>;
-  /** Names of the engine's volumes by their keys in the compose file. */
+  /** Maps volume keys in the compose file to the engine's volume names. */
   readonly volumes: ReadonlyMap<string, string>;
-  /** `docker` or `podman`, told which engine. */
+  /** Runs `docker` or `podman` against the selected engine. */
   readonly cli: Run;
   readonly signal?: AbortSignal | undefined;
-  /** How long a member that has just been started may take to answer. */
+  /** How long a member that has just been started may take to respond. */
   readonly deadlineMs: number;
 };
 

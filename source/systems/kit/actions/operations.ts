@@ -6,98 +6,98 @@ import type { SystemConsole } from './console.ts';
 import type { Leaving } from './leaving.ts';
 import type { Needs } from './needed.ts';
 
-/** How a system is operated, and what its clients notice of that. Parts that it does not have are left out. */
+/** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
 export type Operations = {
-  /** Its own actions, above and below the rolling restart that every system has. */
+  /** The system's own actions, listed above and below the rolling restart that every system has. */
   readonly actions?: { readonly above?: readonly Action[]; readonly below?: readonly Action[] };
-  /** What its clients notice while others do what these members did, a sentence. */
+  /** Returns a sentence on the impact on clients while other members take over from these. */
   readonly spares: (names: readonly string[], away: Away, seen: Seen) => string;
-  /** What no longer works when only so many answer, a sentence without its end; null: it goes on. */
+  /** Describes what fails when only `left` members respond, as a clause without a period; null if the system keeps working. */
   readonly breaks: (left: number, away: Away, seen: Seen) => string | null;
-  /** What becomes of it when the system that it stands on is broken; ends that sentence. */
+  /** Describes the impact when a system that this one depends on fails, as the end of a sentence. */
   readonly bereft?: (seen: Seen) => string;
-  /** What is to be known of it where every process of the stack sleeps for a while. */
+  /** Describes the impact of pausing every process of the stack. */
   readonly asleep?: {
-    /** A sentence. */
+    /** The sentence shown before the pause. */
     readonly before: (seen: Seen) => string;
-    /** A sentence without its end. */
+    /** The clause shown after the pause, without a period. */
     readonly after: string;
-    /** Whether it still has not found back; left out: it needs no time. */
+    /** Whether the system is still recovering from the pause. If omitted, it recovers immediately. */
     readonly dazed?: (report: Report) => boolean;
   };
-  /** Left out: nobody leads. */
+  /** Omitted if the system has no leader. */
   readonly leadership?: Leadership;
-  /** When it starts again from its data, and not all of it. */
+  /** Rules for restarting from existing data with only some of the members. */
   readonly needed?: Needs;
-  /** When members come and go for good. */
+  /** Rules for adding and removing members permanently. */
   readonly leaving?: Leaving;
-  /** Whether it has found together as it was before, beyond what its report says; asked of what is seen since (epoch ms). */
+  /** An extra check, beyond the report, that the system has stabilised. Uses the state observed after `since` (epoch ms). */
   readonly settled?: (before: Seen, now: Seen, since: number) => boolean;
-  /** All that it holds as a file. */
+  /** Dumps all of the system's data to a file, and restores it. */
   readonly dump?: Dump;
   readonly console?: SystemConsole;
-  /** What its cluster is led by; left out: the same. */
+  /** The console for managing the whole cluster; defaults to `console`. */
   readonly clusterConsole?: SystemConsole;
   readonly connections?: Strings;
 };
 
 export type Dump = {
-  /** Whom it is read from. @throws StackError: nobody can be */
+  /** Selects the member to dump from. @throws StackError if none is available */
   readonly from: (means: ActionMeans) => Promise<{
     readonly member: string;
-    /** Into a file that is whole or not there; resolves with what was written, a sentence. @throws StackError */
+    /** Writes the file completely or not at all. Returns a message describing the dump. @throws StackError */
     readonly write: (
       path: string,
       how: { readonly signal: AbortSignal; readonly onBytes?: (size: number) => void },
     ) => Promise<string>;
   }>;
-  /** Reads a file before anything is connected. @throws StackError `precondition` unless it is a complete dump */
+  /** Validates a file before any connection is made. @throws StackError `precondition` unless it is a complete dump */
   readonly check: (file: string, signal: AbortSignal) => Promise<unknown>;
   /** With `inPlace`, the old data is dropped first even if there seems to be room for both copies. */
   readonly restore: (inPlace: boolean) => Action;
 };
 
-/** The choice of a restore that drops the old data before it loads the new. */
+/** The restore option that drops the old data before loading the new data. */
 export const inPlaceChoice: Choice = { id: 'in-place', label: 'drop the old data, then restore' };
 
-/** Who leads, who could, and how it is handed over in good order. */
+/** Describes a system's leader, its failover candidates, and how to do a graceful switchover. */
 export type Leadership = {
-  /** null: nobody. */
+  /** Null if there is no leader. */
   readonly leader: (report: Report) => string | null;
-  /** Members that could take over now, the best first, but for those that go `without`. */
+  /** Returns the failover candidates that could take over now, best first, excluding those in `without`. */
   readonly heirs: (seen: Seen, without: readonly string[]) => readonly string[];
-  /** Who can once the present heirs are away; left out: nobody else. */
+  /** Returns the member that becomes a candidate once the current candidates are gone. If omitted, there is none. */
   readonly nextHeir?: (seen: Seen, without: readonly string[]) => string | undefined;
-  /** Whether commits wait for this member's word. */
+  /** Whether commits wait for this member's acknowledgement (a synchronous standby). */
   readonly confirms?: (name: string, report: Report) => boolean;
-  /** What clients notice when who leads goes without handing over first, a sentence; `heir`: somebody can take over. */
+  /** Describes the impact on clients if the leader stops without a switchover. `heir`: a failover candidate exists. */
   readonly stops: (leader: string, how: { readonly away: Away; readonly heir: boolean }, seen: Seen) => string;
-  /** What they notice when it is handed over first; ends a sentence that begins with who leads. */
+  /** Describes the impact of a switchover, as the rest of a sentence that begins with the leader's name. */
   readonly handsOver: string;
-  /** What a planned handover sends, word for word. */
+  /** Returns the exact requests that a switchover sends. */
   readonly literal: (move: HandOver, seen: Seen) => readonly string[];
-  /** Sends it. @throws StackError */
+  /** Sends the switchover request. @throws StackError */
   readonly move: (running: Moving, move: HandOver) => Promise<void>;
 };
 
 export type HandOver = { readonly leader: string; readonly candidate: string };
 export type Moving = Pick<Running, 'means' | 'say' | 'signal'>;
 
-/** How members are taken away; `verb` as in "then stop". */
+/** How members are taken out of service. `verb` is used in messages such as "then stop". */
 export type Away = {
   readonly verb: 'stop' | 'restart' | 'pause' | 'recreate' | 'remove';
-  /** They come back by themselves, one after the other. */
+  /** The members come back automatically, one at a time. */
   readonly passing: boolean;
-  /** They are stopped in good order, and so hand over what they hold by themselves. */
+  /** The members are stopped gracefully, so they hand over their roles themselves. */
   readonly orderly: boolean;
-  /** Who leads hands over first, and nobody is asked. */
+  /** The leader always hands over first, without prompting the user. */
   readonly always?: boolean;
 };
 
-/** `etcd3: etcd keeps its quorum and its leader, with less to spare.` */
+/** Formats a message such as `etcd3: etcd keeps its quorum and its leader, with less to spare.` */
 export const goesOn = (names: readonly string[], what: string, { passing }: Away): string =>
   `${list(names)}: ${what}${passing ? '' : ', with less to spare'}.`;
 
-/** How long what stops is away where nobody takes over. */
+/** Describes how long the downtime lasts when no member takes over. */
 export const untilBack = ({ passing }: Away): string =>
   passing ? 'until it is back' : 'until one that can take over is there';

@@ -12,8 +12,8 @@ type Change = {
 };
 
 /**
- * Makes a change that stays only if `apply` confirms it. Otherwise it is rolled back, since a request that timed out may still
- * have taken effect; the journal entry remains until that is verified. @throws StackError
+ * Makes a change that is kept only if `apply` succeeds. Otherwise it is rolled back, because a request that timed out
+ * may still have taken effect. The journal entry remains until the rollback is verified. @throws StackError
  */
 export async function withRollback<T>(
   means: Pick<ActionMeans, 'keep'>,
@@ -41,8 +41,8 @@ export async function withRollback<T>(
 }
 
 /**
- * Adapts the undo of a change that lives in a member's memory. The step's data names the `member` and its `container`; if that was
- * stopped or removed, the change is gone with it.
+ * Wraps the undo of a change that exists only in a member's memory. The step's data names the `member` and its
+ * `container`. If that container was stopped or removed, the change is already gone and the undo is skipped.
  */
 export const undoInMemory =
   (undo: (access: Access, step: SystemUndo) => Promise<string | null>): RunUndo =>
@@ -53,7 +53,7 @@ export const undoInMemory =
     return undo(await wayTo({ access: async () => access }, step.system, String(member)), step);
   };
 
-/** @throws StackError if the container may be on a host that does not answer */
+/** Whether the container is stopped or removed. @throws StackError if it may be on a host that does not respond */
 async function hasEnded(engine: Engine, name: string, isListed: boolean): Promise<boolean> {
   const find = async () => (await engine.list()).find(({ container }) => container.name === name);
   const found = (await find()) ?? (await engine.hosts?.all().then(find));
@@ -62,7 +62,7 @@ async function hasEnded(engine: Engine, name: string, isListed: boolean): Promis
 
 const displayTimeoutMs = 3_000;
 
-/** Gives the next poll time to show a change that was already confirmed, so that the menu offers its opposite. */
+/** Waits for a poll to show a change that is already confirmed, so that the menu offers the opposite action. */
 export async function untilDisplayed({ means, signal }: Running, isDisplayed: (seen: Seen) => boolean): Promise<void> {
   await means.until(isDisplayed, { deadlineMs: displayTimeoutMs, what: 'the next poll', signal }).catch((error) => {
     if (!(error instanceof StackError) && !signal.aborted) throw error;

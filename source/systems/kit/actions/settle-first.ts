@@ -4,8 +4,8 @@ import { until } from '../until.ts';
 const deadlineMs = 20_000;
 
 /**
- * What an earlier change has left behind is put right before the next: by us, or by its dead-man, who may be at it. A member that
- * was just started answers after a while. @throws StackError
+ * Waits until the leftovers of an earlier change are undone, by us or by that change's watchdog, which may already be
+ * doing so. Retries because a member that was just started takes a while to respond. @throws StackError
  */
 export async function settleFirst(means: ActionMeans): Promise<void> {
   const settled = () => means.settle().then(() => true as const);

@@ -6,10 +6,9 @@ import type { ContainerRow } from '../../../stack/report.ts';
 import type { ActionMeans, Seen, Target } from '../types.ts';
 import type { Leadership } from './operations.ts';
 
-/** A member, by its system and its name there. */
 export type Behind = { readonly system: System; readonly name: string };
 
-/** The member in a target's container; null: it is none that is watched. */
+/** Returns the member in a target's container; null if the container holds no monitored member. */
 export function memberBehind({ container }: Pick<Target, 'container'>, { snapshot }: Seen): Behind | null {
   const role = snapshot.containers.find(({ name }) => name === container)?.role ?? null;
   const system = role === 'backend' ? null : role;
@@ -20,15 +19,12 @@ export function memberBehind({ container }: Pick<Target, 'container'>, { snapsho
 export const containerRow = ({ container }: Pick<Target, 'container'>, { report }: Seen): ContainerRow | null =>
   report.containers.find(({ name }) => name === container) ?? null;
 
-/** A member as a target. */
 export function memberTarget(system: System, name: string, { snapshot }: Seen): Target {
   const container = snapshot[system]?.find((member) => member.name === name)?.container ?? null;
   return { name, system, member: name, container };
 }
 
-/**
- * In the order in which they are best taken down: those nobody waits for first, then whose word commits wait for, leaders last.
- */
+/** Sorts targets into the safest shutdown order: ordinary members first, then synchronous standbys, then leaders. */
 export function inOrder(
   targets: readonly Target[],
   seen: Seen,
@@ -44,14 +40,14 @@ export function inOrder(
   return targets.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** How one member is talked to. @throws StackError */
+/** Returns the connection details of one member. @throws StackError */
 export async function wayTo({ access }: Pick<ActionMeans, 'access'>, system: System, name: string): Promise<Access> {
   const way = (await access()).find(({ member }) => member.system === system && member.name === name);
   if (way === undefined) throw new StackError('unreachable', `${name}: no way to it is known`);
   return way;
 }
 
-/** Those of a system that answer. */
+/** Returns the names of a system's responding members. */
 export const answering = (system: System, { report }: Seen): readonly string[] =>
   (report[system]?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name);
 

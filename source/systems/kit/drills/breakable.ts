@@ -3,29 +3,29 @@ import type { Report } from '../../../stack/report.ts';
 import type { Question } from './prediction-steps.ts';
 import type { Drill, Expectation, Facts, Measured, Prediction, Seen } from './types.ts';
 
-/** What drills know of a system. */
+/** A system's drill definitions, and the hooks that drills use to plan and predict. */
 export type Breakable = {
-  /** Who can be meant, by what drill files have after `patroni.`; first comes who leads, where somebody does. */
+  /** The roles that a drill file can target, by the name after `patroni.`. The leader role comes first, if there is one. */
   readonly roles: Readonly<Record<string, Role>>;
-  /** Those that break it, whoever else notices. */
+  /** The drills that inject a fault into this system, even if other systems are affected too. */
   readonly drills: readonly Sketch[];
-  /** What stands in the way of each drill that it takes part in, beyond a verdict that is not ok: sentences. */
+  /** Returns messages about anything, besides a verdict that is not ok, that blocks drills involving this system. */
   readonly obstacles?: (seen: Seen) => readonly string[];
-  /** What the live stack changes of a drill, its own or another's. Fitting what is fitted changes nothing. */
+  /** Adapts a drill of any system to the live stack. Must be idempotent. */
   readonly adapt?: (drill: Drill, seen: Seen, facts: Facts) => Drill;
-  /** What predictions go by: of its containers, and what moves so fast that it is asked when the fault is about to come. */
+  /** Inputs for predictions. `facts` come from containers; `lastFacts` change fast and are read just before injection. */
   readonly facts?: (containers: readonly ContainerDetails[]) => Partial<Facts>;
   readonly lastFacts?: (access: readonly Access[]) => Promise<Partial<Facts>>;
-  /** Of one that takes writes: from the injection to the first write that lasts. */
+  /** For a system that accepts writes: predicts the time from injection to the first durable write. */
   readonly predict?: (question: Question) => Prediction;
-  /** Where a drill stops all writes until it is mended: by when they have stopped, from the injection, ms; left out: at once. */
+  /** For drills that block writes until healed: ms from injection until writes have stopped. Immediately if omitted. */
   readonly stopsByMs?: (seen: Seen) => number;
 };
 
-/** `missing`: what to do where nobody has it, a sentence. */
+/** `missing` is the message that explains what to do if no member has the role. */
 export type Role = { readonly of: (report: Report) => readonly string[]; readonly missing: string };
 
-/** A drill that holds each system to what that is held to anyway, but for what is said. */
+/** A drill definition that lists only the expectations that differ from each system's defaults. */
 export type Sketch = Omit<Drill, 'expects'> & { readonly expects: Readonly<Record<Measured, Held>> };
 export type Held = Pick<Expectation, 'change'> & Partial<Expectation>;
 
@@ -36,7 +36,7 @@ export const goesOn: Held = { change: 'same-leader', outage: 'none', loss: 'none
 export const mended = { hold: 'recovered', beyondTolerance: false } as const;
 export const nothingToMend = { hold: 'none', beyondTolerance: false } as const;
 export const heldFor = (ms: number) => ({ hold: { ms }, beyondTolerance: false }) as const;
-/** A fault that does not stop writes is looked at for so long. */
+/** How long a fault that does not stop writes is observed, in ms. */
 export const aWhile = 10_000;
 
 export const only = (name: string | null | undefined): readonly string[] => (name == null ? [] : [name]);

@@ -1,11 +1,11 @@
 import type { DrillPlan, Measured } from './types.ts';
 
-/** What is broken is mended by somebody else so long after the last moment at which it should have been. ms */
+/** The watchdog undoes a fault this long after the latest time at which the drill should have undone it, in ms. */
 const grace = 30_000;
-/** The least: the shortest lease that Patroni accepts and 5 s; also a second vote of the Sentinels. ms */
+/** Minimum hold time in ms: Patroni's shortest allowed lease plus 5 s. It also allows a second Sentinel election. */
 const leastHoldDown = 25_000;
 
-/** Where there is nothing to mend, writes that never come back must end the drill all the same. ms */
+/** Timeout in ms for a drill with nothing to undo, so that it ends even if writes never resume. */
 export const noHoldMs = 60_000;
 
 type Timed = Pick<DrillPlan, 'drill' | 'predictions'>;
@@ -13,13 +13,13 @@ type Timed = Pick<DrillPlan, 'drill' | 'predictions'>;
 const longest = (plan: Timed): number =>
   Math.max(0, ...Object.values(plan.predictions).map((prediction) => prediction.maxMs));
 
-/** When the last of several faults comes, from the first. ms */
+/** The offset of the last fault from the first, in ms. */
 const lastMs = (plan: DrillPlan): number => Math.max(0, ...plan.breaks.map(({ afterMs = 0 }) => afterMs));
 
 /**
- * How long a drill waits for a system's writes before it heals. A failover may be slower than predicted and still meet its
- * target, and healing sooner would let the old leader win the election. Where only healing brings writes back, waiting for the
- * target would make the drill miss it. ms
+ * How long a drill waits for a system's writes before it heals, in ms. A failover may be slower than predicted and
+ * still meet its target, and healing sooner would let the old leader win the election. If only healing can restore
+ * writes, the target is not waited for, because the drill would then miss it.
  */
 export function recoveryWaitMs(plan: Timed, system: Measured): number {
   const { hold, expects } = plan.drill;
@@ -32,14 +32,14 @@ export function recoveryWaitMs(plan: Timed, system: Measured): number {
 const longestWaitMs = (plan: Timed): number =>
   Math.max(0, ...Object.keys(plan.drill.expects).map((system) => recoveryWaitMs(plan, system)));
 
-/** How long a fault is left in place at most; writes that are back end it earlier. ms */
+/** Maximum time that a fault stays in place, in ms. The hold can end earlier when writes resume. */
 export function holdDownMs(plan: Timed): number {
   const { hold } = plan.drill;
   if (hold === 'none') return 0;
   return hold === 'recovered' ? longestWaitMs(plan) : hold.ms;
 }
 
-/** When the dead-man undoes it, from the injection: what is predicted, the time it is held, and 30 s. ms */
+/** When the watchdog undoes the fault, in ms from injection: the predicted time, the hold time and 30 s. */
 export function deadlineMs(plan: DrillPlan): number {
   const { hold } = plan.drill;
   if (hold === 'recovered') return lastMs(plan) + holdDownMs(plan) + grace;

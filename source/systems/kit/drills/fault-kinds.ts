@@ -1,7 +1,7 @@
 import type { ActionUndo } from '../types.ts';
 import type { Fault, Undo } from './types.ts';
 
-/** Faults after which the member serves nobody, until it is mended. */
+/** Whether the fault makes the member unavailable until it is undone. */
 export const takesAway = ({ kind }: Fault): boolean =>
   kind === 'kill' ||
   kind === 'stop' ||
@@ -10,13 +10,13 @@ export const takesAway = ({ kind }: Fault): boolean =>
   kind === 'partition' ||
   kind === 'isolate';
 
-/** Faults that make the network of a member worse and leave it where it is. */
+/** Whether the fault degrades a member's network without disconnecting it. */
 export const isNetworkFault = ({ kind }: Fault): boolean => kind === 'delay' || kind === 'loss' || kind === 'rate';
 
-/** Its peers hear nothing rather than a closed connection. */
+/** Whether peers see timeouts rather than a closed connection. */
 export const isSilent = ({ kind }: Fault): boolean => kind === 'pause' || kind === 'partition' || kind === 'isolate';
 
-/** A fault as the middle of a sentence: `kill`, `partition from etcd and patroni`, `delay of 100 ms`. */
+/** Formats a fault for use in a sentence: `kill`, `partition from etcd and patroni`, `delay of 100 ms`. */
 export function faultName(fault: Fault): string {
   switch (fault.kind) {
     case 'partition':
@@ -32,5 +32,5 @@ export function faultName(fault: Fault): string {
   }
 }
 
-/** What a system has to put right itself, `redis-settle`. */
+/** Whether the undo step must be run by a system's own code, such as `redis-settle`. */
 export const isSettle = (undo: Undo): undo is ActionUndo => undo.op === 'system' || undo.op.endsWith('-settle');

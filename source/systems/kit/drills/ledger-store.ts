@@ -2,31 +2,31 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import type { Measured } from './types.ts';
 
-/** What became of a write that was sent. `readOnly`: the member said that it takes none. */
+/** The outcome of a write. `readOnly` is true if the member responded that it does not accept writes. */
 export type Answer =
   | { readonly outcome: 'acked' }
   | { readonly outcome: 'failed'; readonly why: string; readonly readOnly: boolean }
   | { readonly outcome: 'indeterminate'; readonly why: string };
 
-/** One connection to one member, for one thing at a time. Deadlines are the caller's, who then closes it. */
+/** A connection to one member, for one request at a time. The caller enforces timeouts by closing it. */
 export type Line = {
-  /** Connects unless connected, and asks whether the member takes writes. Rejects: no connection, so nothing was written. */
+  /** Connects if necessary and returns whether the member accepts writes. Rejects if it cannot connect; nothing is written. */
   check(): Promise<boolean>;
-  /** After `check` only. Never rejects. */
+  /** Call only after `check`. Never rejects. */
   write(id: string): Promise<Answer>;
   isDead(): boolean;
-  /** Destroys the socket: nothing is cancelled, and nobody is told. */
+  /** Destroys the socket without cancelling requests or notifying the server. */
   close(): void;
 };
 
-/** Where one run's ids go in one system. Its calls are for before and after the run, and have deadlines of their own. */
+/** Stores one run's ids in one system. Its methods run before and after the drill and have their own timeouts. */
 export type LedgerStore = {
   readonly system: Measured;
-  /** Every member takes writes for the whole cluster: the rate is shared among them. */
+  /** Every member accepts writes for the whole cluster, so the write rate is divided among them. */
   readonly spread: boolean;
-  /** They pass writes on: one connection may hang, or lead to who takes none, while the next one gets through. */
+  /** The members are proxies: one connection may hang or reach a read-only server while the next one succeeds. */
   readonly passes?: true;
-  /** So many writes in a row may be given up, each of which leaves a server process waiting; then it is tried less often. */
+  /** After this many consecutive abandoned writes, each of which leaves a server process waiting, the rate is reduced. */
   readonly mostHung: number;
   connect(member: string): Line;
   /** @throws StackError */
@@ -41,11 +41,11 @@ export type LedgerStore = {
   clean(): Promise<void>;
 };
 
-/** For what happens beside the writes, a member at a time; the final read may have to wait for a standby that is just back. */
+/** Per-member timeout for requests other than writes. The final read gets longer, as it may wait for a restarted standby. */
 export const choreDeadlineMs = 5000;
 export const readDeadlineMs = 15_000;
 
-/** How to reach a member of the ledger. @throws StackError when it has none of that name */
+/** Finds the connection details of a ledger member. @throws StackError if there is no member of that name */
 export function wayTo(access: readonly Access[], member: string): Access {
   const way = access.find((one) => one.member.name === member);
   if (way === undefined) throw new StackError('unreachable', `${member} cannot be written to from here`);

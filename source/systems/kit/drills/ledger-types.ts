@@ -1,16 +1,16 @@
 import type { Access } from '../../../engine/types.ts';
 import type { Measured } from './types.ts';
 
-/** Times are ms of the process's monotonic clock (`performance.now()`). */
+/** One attempted write. Times are ms on the process's monotonic clock (`performance.now()`). */
 export type Attempt = {
   readonly id: string;
   readonly member: string;
   readonly sentAt: number;
   readonly endedAt: number | null;
   readonly outcome: 'acked' | 'failed' | 'indeterminate' | null;
-  /** Sent to the old primary because it is the old primary. */
+  /** The write was deliberately sent to the old primary. */
   readonly viaOld: boolean;
-  /** Why it is not acked. */
+  /** Why the write was not acknowledged. */
   readonly why: string | null;
 };
 
@@ -22,35 +22,36 @@ export type Counts = {
 };
 
 /**
- * Writes unique ids to every member that claims to be writable, at a rate, until it is stopped. No retries, no queue; each
- * attempt is noted before it is sent; the only deadline is the client's own, and then the connection is dropped.
+ * Writes unique ids at a fixed rate to every member that reports being writable, until stopped. There are no retries
+ * and no queue. Each attempt is recorded before it is sent. The only timeout is client-side, and it drops the
+ * connection.
  */
 export type Ledger = {
   readonly system: Measured;
-  /** Any member takes writes for all. */
+  /** Any member accepts writes for the whole cluster. */
   readonly spread: boolean;
   /** The database that holds the ids, if they are written through a proxy. */
   readonly database?: string;
-  /** Checks, or sets up, that the writable member accepts the ids. @throws StackError */
+  /** Checks that the writable member accepts the ids, and sets up storage if needed. @throws StackError */
   open(): Promise<void>;
   start(): void;
   /**
-   * From now on also writes through this member, whatever it claims: once with the usual deadline, and once over a
-   * connection with none, as a patient client would.
+   * From now on, also writes to this member even if it reports being read-only: over one connection with the normal
+   * timeout, and over another with no timeout, like a client that waits indefinitely.
    */
   insist(member: string): void;
-  /** Noted so far, in the order of sending; the same array grows. */
+  /** Returns the attempts so far in sending order. It is always the same array, which keeps growing. */
   attempts(): readonly Attempt[];
   counts(): Counts;
   /** Called for each attempt that ends. */
   onEnd(listener: (attempt: Attempt) => void): void;
-  /** No new attempts; those under way are given their deadline, then count as indeterminate. */
+  /** Stops sending. Writes in flight get until their timeout and then count as indeterminate. */
   stop(): Promise<void>;
-  /** Every id of this run on that member, which must be the proven primary. @throws StackError */
+  /** Reads all ids of this run from the member, which must be the verified primary. @throws StackError */
   read(member: string): Promise<ReadonlySet<string>>;
-  /** What was configured, for the reader of `lost`: `asynchronous; appendfsync everysec`. */
+  /** Describes the durability settings, to help interpret `lost`: `asynchronous; appendfsync everysec`. */
   durability(): Promise<string>;
-  /** Removes everything of this run. @throws StackError */
+  /** Removes all data of this run. @throws StackError */
   clean(): Promise<void>;
   close(): void;
 };
@@ -60,8 +61,8 @@ export type LedgerOptions = {
   /** Unique to the run; letters and digits. */
   readonly run: string;
   readonly perSecond: number;
-  /** The client's deadline for one attempt. */
+  /** The client-side timeout for one attempt. */
   readonly deadlineMs: number;
-  /** Attempts kept at most; then it stops by itself. */
+  /** The maximum number of attempts to keep. The ledger stops when it is reached. */
   readonly most: number;
 };

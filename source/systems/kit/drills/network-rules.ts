@@ -2,8 +2,8 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { StackError } from '../../../base/errors.ts';
 
 /**
- * Shell scripts for the helper in a member's network namespace. Each prints the time at which it took effect, or says on
- * its last line why it did not. Chains and queues have names of our own, so that nothing else is ever taken away.
+ * Shell scripts that the helper runs in a member's network namespace. Each prints the time at which it took effect, or
+ * an error on its last line. Our chains and qdiscs have unique names, so that cleanup never removes anything else.
  */
 const cutChain = 'PAWS-TOP-CUT';
 const lossChain = 'PAWS-TOP-LOSS';
@@ -13,8 +13,9 @@ const delayQueue = '7a07';
 const rateQueue = '7a08';
 
 /**
- * `restore`: puts one chain in front of what comes in and what goes out, all of it at once: chain, variants of the
- * program (what the kernel does not speak is tried in the other one), rules one a line, hooks if not both.
+ * Shared shell functions. `restore` atomically installs one chain ahead of the existing rules. Its arguments: the
+ * chain, the iptables variants (tried until the kernel supports one), the rules (one per line), the hooks (INPUT and
+ * OUTPUT by default).
  */
 const applying = `
 set -u
@@ -37,14 +38,14 @@ applied() { echo "at $(date +%s.%N)"; }
 outer() { for link in /sys/class/net/*; do link=\${link##*/}; [ "$link" = lo ] || [ ! -e "/sys/class/net/$link/ifindex" ] || echo "$link"; done; }
 `;
 
-/** Where a peer is: an address in its network, and of its network card where the engine tells it. */
+/** A peer's IP address and, if the engine reports it, the MAC address of its network interface. */
 export type Place = { readonly address: string; readonly mac: string | null };
 
 /**
- * Nothing to or from these addresses, connections that stand included; nor what comes from these network cards under
- * another address. After an engine was killed, rules of networks that are gone remain in its host's nat table, and then
- * members of a new network on the same subnet meet each other under the gateway's address, which is the host's too.
- * @throws StackError `internal` for what is no address
+ * Drops all packets to and from these addresses, including established connections, and packets from these MAC
+ * addresses. The MAC rules are needed after an engine was killed: stale rules then remain in the host's nat table, and
+ * members of a new network on the same subnet see each other under the gateway's address, which is also the host's.
+ * @throws StackError `internal` for an invalid address
  */
 export function cutScript(places: readonly Place[]): string {
   const addresses = places.map(({ address }) => address);
@@ -61,15 +62,15 @@ export function cutScript(places: readonly Place[]): string {
     macChain,
     macs.map((mac) => `-m mac --mac-source ${mac} -j DROP`),
   );
-  // A kernel without xt_mac has the addresses alone.
+  // On a kernel without xt_mac, only the IP address rules apply.
   const byCard = macs.length === 0 ? '' : `restore ${macChain} "$ipv4" '${cards}' INPUT >/dev/null; `;
   return `${applying}${byCard}${four} && ${six} && applied`;
 }
 const macPattern = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i;
 
 /**
- * For a machine's own namespace: nothing to or from these addresses, nor passed on to its containers, but for the TCP ports by
- * which this is undone.
+ * For a host's own namespace: drops all traffic with these addresses, including traffic forwarded to its containers,
+ * except on the TCP ports that are needed to undo the fault.
  */
 export function hostCutScript(addresses: readonly string[], doors: readonly number[]): string {
   const spared = [...new Set(doors)].flatMap((port) => [
@@ -86,7 +87,7 @@ export function hostCutScript(addresses: readonly string[], doors: readonly numb
 const dropping = (addresses: readonly string[]): readonly string[] =>
   addresses.flatMap((address) => [`-s ${address} -j DROP`, `-d ${address} -j DROP`]);
 
-/** Every packet is dropped by chance, each way by itself; what the member says to itself is not. */
+/** Drops packets at random, independently in each direction. Loopback traffic is exempt. */
 export function lossScript(percent: number): string {
   const probability = within(percent, 0, 100) / 100;
   const rules = inChain(lossChain, [
@@ -94,25 +95,25 @@ export function lossScript(percent: number): string {
     '-o lo -j RETURN',
     `-m statistic --mode random --probability ${probability} -j DROP`,
   ]);
-  // Where the kernel has no IPv6 there is nothing to lose.
+  // Ignore an IPv6 failure, because a kernel without IPv6 has no such packets to drop.
   return `${applying}restore ${lossChain} "$ipv4" '${rules}' && { restore ${lossChain} "$ipv6" '${rules}' >/dev/null || true; } && applied`;
 }
 
-/** What the member sends is queued to this rate, a second's worth at most. */
+/** Limits the member's outgoing traffic to this rate, queueing at most one second of data. */
 export function rateScript(kbit: number): string {
   const rate = Math.ceil(within(kbit, 1, 10_000_000));
-  // A fiftieth of a second's worth, and at least two full packets, or nothing would pass (tc-tbf(8), "burst").
+  // The burst is 1/50 s of data, and at least two full packets, or nothing would pass (tc-tbf(8), "burst").
   const burst = Math.max(Math.ceil((rate * 1000) / 8 / 50), 3200);
   return queueScript(`tbf rate ${rate}kbit burst ${burst} latency 1000ms`, rateQueue, delayQueue);
 }
 
-/** What the member sends is held back. Needs the kernel's sch_netem. */
+/** Delays the member's outgoing traffic. Requires the kernel's sch_netem. */
 export function delayScript(ms: number, jitterMs: number): string {
   const jitter = jitterMs > 0 ? ` ${within(jitterMs, 0, 60_000)}ms` : '';
   return queueScript(`netem delay ${within(ms, 0, 60_000)}ms${jitter} limit 10000`, delayQueue, rateQueue);
 }
 
-/** On every interface but lo; behind the other queue of ours where that one is there already. */
+/** Adds a qdisc to every interface except lo, as a child of our other qdisc if that one is already installed. */
 function queueScript(queue: string, handle: string, other: string): string {
   return `${applying}
 for link in $(outer); do
@@ -162,7 +163,7 @@ fi`;
 export const clearHostScript = `${unchaining([hostChain])}
 [ -z "$failed" ]`;
 
-/** Removes every chain and queue of ours from a member's namespace; exits 0 only if they are confirmed to be gone. */
+/** Removes all our chains and qdiscs from a member's namespace; exits 0 only if they are confirmed to be gone. */
 export const clearScript = `${unchaining([cutChain, lossChain, macChain])}
 has_queue() {
   queues=$(tc qdisc show dev $link 2>&1) || { fail "tc cannot list the queues of $link: $queues"; return 1; }
@@ -175,7 +176,7 @@ for link in $(outer); do
 done
 [ -z "$failed" ]`;
 
-/** Ends with 0 where the kernel has sch_netem. Tried on a pair of interfaces that nobody uses, so that nobody feels it. */
+/** Exits 0 if the kernel has sch_netem. It tests on a temporary veth pair, so that no traffic is affected. */
 export const netemScript = `
 ip link del paws-netem0 2>/dev/null
 ip link add paws-netem0 type veth peer name paws-netem1 || exit 1
@@ -184,7 +185,7 @@ result=$?
 ip link del paws-netem0
 exit $result`;
 
-/** When a script took effect, epoch ms by the engine's clock; null when it does not say so. */
+/** Parses when a script took effect, in epoch ms by the engine's clock; null if the output has no such time. */
 export function effectTime(output: string): number | null {
   const match = /^at (\d+\.\d+)$/m.exec(output);
   return match === null ? null : Number(match[1]) * 1000;

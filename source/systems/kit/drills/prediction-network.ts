@@ -2,15 +2,12 @@ import { isNetworkFault } from './fault-kinds.ts';
 import { type Broken, goesOn, predictionOf, step } from './prediction-steps.ts';
 import type { Fault, Prediction } from './types.ts';
 
-/** A segment that is lost is sent again after 0.2 s, then after twice as long each time (RFC 6298; Linux TCP_RTO_MIN). ms */
+/** Delay in ms for four lost segments in a row: TCP retransmits after 0.2 s, then doubles (RFC 6298; Linux TCP_RTO_MIN). */
 const fourLost = 3000;
-/** Later than this is not going on. ms */
+/** A longer delay than this counts as downtime, in ms. */
 const late = 1000;
 
-/**
- * Members that stay where they are, on a worse network; null: nobody's network is made worse. `waits`: what a write waits
- * for from them.
- */
+/** Predicts the effect of delay, loss and rate faults; null if there are none. `waits` names what a write waits for. */
 export function networkTrouble(broken: readonly Broken[], waits: string): Prediction | null {
   const faults = broken.map(({ fault }) => fault).filter(isNetworkFault);
   if (faults.length === 0) return null;
@@ -23,5 +20,5 @@ export function networkTrouble(broken: readonly Broken[], waits: string): Predic
   return worst <= late ? goesOn(why) : predictionOf([step(0, worst, why)]);
 }
 
-/** A new connection takes a few of them. */
+/** The added delay for a new connection, which takes a few round trips. */
 const roundTrips = (fault: Fault): number => (fault.kind === 'delay' ? 4 * (fault.ms + fault.jitterMs) : 0);

@@ -1,15 +1,15 @@
 import type { System } from '../../../base/topology.ts';
 import type { Drill, Facts, Fault, Prediction, Seen } from './types.ts';
 
-/** One thing that has to happen before writes are back. Steps follow each other, so their times add up. ms */
+/** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
 export type Step = { readonly minMs: number; readonly maxMs: number; readonly text: string; readonly isHealing?: true };
 
 export const step = (minMs: number, maxMs: number, text: string): Step => ({ minMs, maxMs, text });
 
-/** Until a client has found the new primary, and for a busy machine. ms */
+/** Allowance in ms for a client to find the new primary, and for a busy machine. */
 const clientMs = 1000;
 
-/** Adds the steps up. Beyond the formula's bound the client is given a second, and never more than half as much again. */
+/** Adds up the steps. The maximum includes a client allowance of one second, capped at half of the computed bound. */
 export function predictionOf(steps: readonly Step[]): Prediction {
   const sum = (of: (one: Step) => number) => Math.round(steps.reduce((total, one) => total + of(one), 0));
   const boundMs = sum((one) => one.maxMs);
@@ -25,23 +25,22 @@ export function predictionOf(steps: readonly Step[]): Prediction {
   };
 }
 
-/** Writes go on. */
+/** A prediction of no downtime. */
 export const goesOn = (why: string): Prediction => ({ minMs: 0, maxMs: 0, boundMs: 0, why });
 
-/** `18–20 s`, `0.5 s`, `20 s`: seconds with at most one decimal. */
+/** Formats a time or range in seconds with at most one decimal: `18–20 s`, `0.5 s`, `20 s`. */
 export function seconds(minMs: number, maxMs: number = minMs): string {
   const [from, to] = [minMs, maxMs].map((ms) => String(Math.round(ms / 100) / 10));
   return from === to ? `${from} s` : `${from}–${to} s`;
 }
 
-/** What is broken at whom, one entry for each member. */
+/** A fault and the member that it affects. */
 export type Broken = {
   readonly fault: Fault;
   readonly name: string;
   readonly system: System;
 };
 
-/** What a prediction is made of. */
 export type Question = {
   readonly broken: readonly Broken[];
   readonly hold: Drill['hold'];
@@ -49,7 +48,7 @@ export type Question = {
   readonly facts: Facts;
 };
 
-/** How long it is held, and how long it takes to be mended. ms */
+/** The step that covers holding the fault and then undoing it. */
 export function mending({ hold, broken }: Question): Step {
   const held = typeof hold === 'object' ? hold.ms : 0;
   const slow = broken.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');

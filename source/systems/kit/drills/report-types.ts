@@ -3,10 +3,10 @@ import type { Cure } from '../sessions.ts';
 import type { Counts } from './ledger-types.ts';
 import type { DrillPlan, Measured, Prediction } from './types.ts';
 
-/** What happened, from whichever side. `at` is monotonic ms. */
+/** An event during a drill, from any source. `at` is monotonic ms. */
 export type Moment = { readonly at: number; readonly source: string; readonly text: string };
 
-/** The first time of each kind after the injection, and everything said on the way. */
+/** A failover event. The first `detected` and `elected` after injection define the phases; a `note` is informational. */
 export type Signal = Moment & {
   readonly kind: 'detected' | 'elected' | 'note';
   readonly system: Measured;
@@ -20,7 +20,7 @@ export type Phases = {
   readonly redundantMs: number | null;
 };
 
-/** Attempts per slice of time, for the lane on screen and in the page; `fromMs` is that of the first slice, from the injection. */
+/** Write attempts per time slice, for the chart in the UI and the HTML page. `fromMs`: the first slice, from injection. */
 export type Lane = {
   readonly sliceMs: number;
   readonly fromMs: number;
@@ -34,14 +34,14 @@ export type SystemResult = {
   readonly targetMs: number;
   readonly predicted: Prediction;
   readonly phases: Phases;
-  /** Longest gap between acknowledged writes that survived; null: none survived, or nobody could read. */
+  /** Downtime: the longest gap between surviving acknowledged writes; null if none survived or the final read failed. */
   readonly outageMs: number | null;
   readonly writes: {
     readonly attempted: number;
     readonly acked: number;
     readonly failed: number;
     readonly indeterminate: number;
-    /** null: there was no final read. */
+    /** Data loss: the number of acknowledged writes that are missing; null if there was no final read. */
     readonly lost: number | null;
     readonly unexpected: number | null;
     readonly recovered: number | null;
@@ -53,57 +53,57 @@ export type SystemResult = {
     };
     readonly durability: string;
   };
-  /** The first hundred. Times from the injection. */
+  /** The first 100 lost writes. Times are relative to the injection. */
   readonly lostWrites: readonly { readonly id: string; readonly member: string; readonly ackedMs: number }[];
-  /** How long two members acknowledged writes side by side. */
+  /** Split brain: how long two members acknowledged writes at the same time. */
   readonly twoPrimariesMs: number;
   readonly leaderBefore: string | null;
   readonly leaderAfter: string | null;
-  /** The measured time lies inside the prediction; null: not measured. */
+  /** Whether the measured time is within the predicted range; null if it was not measured. */
   readonly asPredicted: boolean | null;
-  /** What was expected and did not come about; empty: passed. */
+  /** The expectations that were not met; empty if the system passed. */
   readonly failures: readonly string[];
   readonly lane: Lane;
 };
 
-/** What `expect` in a drill file allows a system at most. Absent: no limit. */
+/** Upper limits for a system, from `expect` in a drill file. An absent field means no limit. */
 export type Limits = {
   readonly outageMs?: number;
   readonly writableMs?: number;
-  /** Acknowledged writes. */
+  /** The maximum number of lost acknowledged writes. */
   readonly lost?: number;
 };
 export type AppLimits = Pick<Limits, 'outageMs'> & { readonly failedPercent?: number };
 /** `app` applies to each application. */
 export type LimitsBySystem = Readonly<Record<Measured, Limits>> & { readonly app?: AppLimits };
 
-/** What became of an application that was asked all the while; ms. */
+/** The result for an application that was health-checked throughout the drill. Times are ms. */
 export type AppResult = {
-  /** Its URL or command, without secrets. */
+  /** The application's URL or command, with secrets redacted. */
   readonly app: string;
   readonly requests: number;
   readonly failed: number;
   readonly slowestMs: number | null;
-  /** Longest time between two good answers; null: it has not come back. */
+  /** The longest time between two successful responses; null if the application did not recover. */
   readonly outageMs: number | null;
-  /** When it last came back, from the injection; 0: it went on. null: it has not come back. */
+  /** When the application last recovered, from injection; 0 if it had no downtime; null if it did not recover. */
   readonly backMs: number | null;
-  /** How much of that was after its databases took writes; null: not known, or there was no outage. */
+  /** How long it stayed down after its databases were writable again; null if unknown or if there was no outage. */
   readonly ownMs: number | null;
-  /** What it said last when it was not well. */
+  /** The application's last error. */
   readonly why: string | null;
-  /** Its last good answer before the failures with which the drill ended, from the injection; absent: it ended healthy. */
+  /** The last successful response before the final run of failures, from injection; absent if it ended healthy. */
   readonly failingSinceMs?: number;
-  /** Why those failures do not count against it: its database was failing too, or the drill was stopped. */
+  /** Why those failures do not count against the application: its database was failing too, or the drill was stopped. */
   readonly excused?: 'database' | 'stopped';
-  /** The limits of a drill file that it broke; absent: none. */
+  /** The drill file limits that the application exceeded; absent if none. */
   readonly brokenLimits?: readonly string[];
 };
 
 /** The load of the machine that ran paws-top, in the busiest five seconds of a drill. It never changes the verdict. */
 export type HostLoad = {
   readonly overloaded: boolean;
-  /** The longest time for which paws-top itself did not run. */
+  /** The longest time for which paws-top's event loop was stalled. */
   readonly eventLoopDelayMs: number;
   /** Share of the time in which some task waited for a CPU; null: the kernel does not report it. */
   readonly cpuPressurePercent: number | null;
@@ -112,7 +112,7 @@ export type HostLoad = {
 
 export type DrillVerdict = 'passed' | 'failed' | 'inconclusive' | 'not-run';
 
-/** The contract of `drill --json`. */
+/** The output format of `drill --json`. */
 export type DrillReport = {
   readonly schema: 1;
   readonly drill: string;
@@ -124,14 +124,14 @@ export type DrillReport = {
   readonly injectedAt: string | null;
   readonly endedAt: string;
   readonly healed: boolean;
-  /** When healing began, from the injection; null: there was nothing to mend. */
+  /** When healing began, from injection; null if there was nothing to undo. */
   readonly healedMs?: number | null;
   readonly systems: readonly SystemResult[];
-  /** Absent: none was asked. */
+  /** Absent if no application was checked. */
   readonly apps?: readonly AppResult[];
-  /** Absent: nobody. */
+  /** Absent if no client was stranded. */
   readonly stranded?: readonly Stranded[];
-  /** What is known to help those, and applications that were late; absent: there is nothing to mend. */
+  /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
   readonly cures?: readonly Cure[];
   /** Absent: the drill ended before it wrote anything. */
   readonly hostLoad?: HostLoad;
@@ -142,20 +142,20 @@ export type DrillReport = {
 
 export type Stage = 'preparing' | 'writing' | 'breaking' | 'recovering' | 'healing' | 'reading' | 'done';
 
-/** A drill as it goes, for the screen and for progress lines; a new value at most four times a second. */
+/** The state of a running drill, for the UI and progress output. It is updated at most four times per second. */
 export type DrillProgress = {
   readonly plan: DrillPlan;
   readonly stage: Stage;
-  /** What it waits for, one line. */
+  /** One line describing what the drill is waiting for. */
   readonly waitsFor: string;
   /** Epoch ms. */
   readonly startedAt: number;
   readonly injectedAt: number | null;
   readonly phases: Readonly<Record<Measured, Phases>>;
   readonly counts: Readonly<Record<Measured, Counts>>;
-  /** By 250 ms. */
+  /** In slices of 250 ms. */
   readonly lanes: Readonly<Record<Measured, Lane>>;
-  /** Times from the injection, ms; before it: negative. */
+  /** Times are ms from injection, and negative before it. */
   readonly timeline: DrillReport['timeline'];
   readonly report: DrillReport | null;
 };

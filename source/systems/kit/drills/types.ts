@@ -8,39 +8,39 @@ export type { Seen } from '../types.ts';
 export type * from './ledger-types.ts';
 export type * from './report-types.ts';
 
-/** A system whose writes are measured: it takes them, or passes them on. */
+/** The name of a system whose writes are measured, because it accepts or forwards them. */
 export type Measured = string;
 
-/** What can be done to a member, as data. Sizes in kbit/s, times in ms, shares in percent. */
+/** A fault that can be injected into a member. Rates are in kbit/s, times in ms, loss in percent. */
 export type Fault =
   | { readonly kind: 'kill' | 'stop' | 'pause' | 'restart' }
-  /** The postgres process inside the container, not the container. */
+  /** Crashes the postgres process inside the container; the container keeps running. */
   | { readonly kind: 'crash' }
-  /** Firewall rules in the member's network namespace cut it from these members (`all`: of the stack); the host's way stays. */
+  /** Firewall rules in the member's namespace cut it off from these systems (`all`: the stack). The host can still reach it. */
   | {
       readonly kind: 'partition';
       readonly from: 'all' | readonly System[];
-      /** By rules of this machine instead, which is cut from the other hosts as a whole. */
+      /** If set, the rules are installed on this host instead, which cuts the whole host off from the other hosts. */
       readonly host?: string;
     }
-  /** Taken off its networks: nobody reaches it. */
+  /** Disconnects the container from all its networks, so that nothing can reach it. */
   | { readonly kind: 'isolate' }
   | { readonly kind: 'delay'; readonly ms: number; readonly jitterMs: number }
   | { readonly kind: 'loss'; readonly percent: number }
   | { readonly kind: 'rate'; readonly kbit: number }
-  /** A request to a system, by the name that it has there. */
+  /** A system-specific request, by the name that the system gives it. */
   | { readonly kind: `${string}-${string}` };
 
-/** Who is meant, by the role at that moment, `patroni.leader`; or a member's name. */
+/** Selects targets by their current role, such as `patroni.leader`, or by member name. */
 export type Selector = `${string}.${string}` | { readonly member: string };
 
-/** `afterMs`: so long after the first; left out: at once. */
+/** `afterMs` is the delay after the first fault; if omitted, the fault is injected immediately. */
 export type Break = { readonly fault: Fault; readonly target: Selector; readonly afterMs?: number };
 
 /**
- * What a drill holds a system to.
- * change: who writes afterwards. loss: `none` where it is promised, `as-configured`: the durability decides, and the number
- * is told. outage: `expected`, or `none` (at most a few writes late), or `until-healed` (the point of the drill).
+ * What a drill expects of a system. `change`: which member is the leader afterwards. `loss`: `none` if the system
+ * guarantees no data loss, or `as-configured` if it depends on the durability settings and is only reported. `outage`:
+ * `expected`, `none` (at most a few delayed writes), or `until-healed` (the purpose of the drill).
  */
 export type Expectation = {
   readonly targetMs: number;
@@ -53,18 +53,15 @@ export type Drill = {
   readonly id: string;
   /** Two or three words. */
   readonly label: string;
-  /** One sentence: what it does to whom. */
+  /** One sentence describing the fault and its target. */
   readonly does: string;
   readonly breaks: readonly Break[];
   readonly expects: Readonly<Record<Measured, Expectation>>;
-  /**
-   * When it is mended: `recovered` (writable again, or the target has passed), or after so many ms. `none`: there
-   * is nothing to mend.
-   */
+  /** When the fault is undone: `recovered` (writable again, or target time passed), after `ms`, or `none` (no undo). */
   readonly hold: 'recovered' | 'none' | { readonly ms: number };
-  /** Goes past the tolerance on purpose. */
+  /** The drill deliberately exceeds the cluster's fault tolerance. */
   readonly beyondTolerance: boolean;
-  /** What a drill file expects in addition. */
+  /** Additional limits from a drill file. */
   readonly limits?: LimitsBySystem;
 };
 
@@ -77,47 +74,47 @@ export type Target = {
 };
 
 export type Prediction = {
-  /** From the injection to the first write that lasts; 0 and 0: writes go on. */
+  /** The time from injection to the first durable write. Both are 0 if no downtime is expected. */
   readonly minMs: number;
   readonly maxMs: number;
-  /** The formula's own upper bound; maxMs is at most 1.5 times that. */
+  /** The computed upper bound without allowances; `maxMs` is at most 1.5 times this. */
   readonly boundMs: number;
-  /** In words, with the figures it was made of. */
+  /** An explanation of the prediction, with the values that it is based on. */
   readonly why: string;
-  /** No failover is possible, so writes resume only after the healing. */
+  /** No failover is possible, so writes resume only after healing. */
   readonly untilHealed?: true;
 };
 
-/** A drill against the stack as it is now: who, what is predicted, and what stands in the way. */
+/** A drill resolved against the current stack: its targets, predictions and unmet preconditions. */
 export type DrillPlan = {
   readonly drill: Drill;
   readonly breaks: readonly { readonly fault: Fault; readonly targets: readonly Target[]; readonly afterMs?: number }[];
   readonly predictions: Readonly<Record<Measured, Prediction>>;
-  /** Members that may still be lost at once, by system. */
+  /** For each system, how many more members can be lost at the same time. */
   readonly tolerance: Readonly<Partial<Record<System, number>>>;
-  /** Sentences; empty: it can be run. */
+  /** Messages about unmet preconditions; empty if the drill can run. */
   readonly missing: readonly string[];
-  /** What a person types to confirm: the target's name; the drill's id when there are several; the host's on a remote engine. */
+  /** The text typed to confirm: the target's name, the drill id for several targets, or the host for a remote engine. */
   readonly confirm: string;
 };
 
-/** What planning knows beside the snapshot. */
+/** Inputs for planning that are not in the snapshot. */
 export type Facts = {
-  /** null: not looked at yet. */
+  /** Whether the kernel supports netem; null if not checked yet. */
   readonly netem: boolean | null;
-  /** Host of an engine that is not this machine's; null: local. */
+  /** The host of a remote engine; null if the engine is local. */
   readonly remote: string | null;
-  /** Faults in the journal that no living process answers for. */
+  /** Faults in the journal whose owner process is no longer alive. */
   readonly journal: readonly JournalEntry[];
-  /** Who breaks this stack just now, by the journal. */
+  /** The process that is currently running a drill on this stack, according to the journal. */
   readonly running?: { readonly pid: number; readonly drill: string } | null;
-  /** Of etcd; left out: not known. */
+  /** etcd's election timeout; omitted if unknown. */
   readonly etcdElectionMs?: number;
-  /** What is left of the lease behind Patroni's leader key; null or left out: not asked. */
+  /** The remaining lease time of Patroni's leader key; null or omitted if it was not queried. */
   readonly leaseLeftMs?: number | null;
 };
 
-/** What mends a fault, as data: safe to do twice, and safe to do when the fault never came about. */
+/** A step that undoes a fault. It is idempotent, and safe to run even if the fault was never injected. */
 export type Undo =
   | ContainerUndo
   | { readonly op: 'unpause'; readonly container: string; readonly name: string }
@@ -127,11 +124,11 @@ export type Undo =
       readonly name: string;
       readonly networks: readonly NetworkSettings[];
     }
-  /** Our firewall chain and queue in the container's network namespace. */
+  /** Removes our firewall chains and qdiscs from the container's network namespace. */
   | { readonly op: 'clear-network'; readonly container: string; readonly name: string }
-  /** Our firewall chain on the machine of the engine with this address. */
+  /** Removes our firewall chain from the host of the engine with this address. */
   | { readonly op: 'clear-host'; readonly engine: string; readonly name: string }
-  /** What a planned Redis switchover, or a change of profile, changes for a while. */
+  /** Reverts the temporary changes of a planned Redis switchover or a profile change. */
   | ActionUndo
   | {
       readonly op: 'clean-ledger';
@@ -142,76 +139,75 @@ export type Undo =
       readonly database?: string;
     };
 
-/** One file in the journal, on the disk before the fault is injected. Times are epoch ms. No secrets. */
+/** One journal file, written to disk before the fault is injected. Times are epoch ms. Contains no secrets. */
 export type JournalEntry = {
   readonly schema: 1;
   readonly id: string;
   readonly project: string;
-  /** As given to connect: null means the usual search. */
+  /** The engine host that was used to connect; null means auto-detection. */
   readonly host: string | null;
-  /** Engine.address: on another engine the containers only seem to be gone. */
+  /** The engine's address. On a different engine, the containers would wrongly appear to be gone. */
   readonly engine?: string;
   readonly drill: string;
   /** `pause of patroni2`. */
   readonly what: string;
   readonly createdAt: number;
-  /** When the dead-man undoes it. */
+  /** When the watchdog undoes the fault. */
   readonly deadlineAt: number;
   readonly undo: readonly Undo[];
-  /** `--sslmode` and `--sslrootcert` of the process that wrote it, so that a later `heal` verifies members as strictly. */
+  /** `--sslmode` and `--sslrootcert` of the writing process, so that a later `heal` verifies members just as strictly. */
   readonly ssl?: { readonly mode?: string | undefined; readonly rootCert?: string | undefined };
-  /** The current directory of the process that wrote it, if that has a project file, which a later `heal` needs too. */
+  /** The writing process's current directory, if it has a project file, because a later `heal` needs that file too. */
   readonly folder?: string;
   /** Why the last attempt to undo it failed. */
   readonly failure?: string;
-  /** The process that will undo it as long as it lives. `startedAt`: its start time, so that a reused pid is not it. */
+  /** The process responsible for the undo while it is alive. `startedAt`, its start time, guards against pid reuse. */
   readonly owner: { readonly pid: number; readonly startedAt: string };
 };
 
-/** The stack as seen by a monitor that asks faster than the screen's. */
+/** A monitor of the stack that polls faster than the UI's monitor. */
 export type Watch = {
-  /** null: nothing yet. */
+  /** Null until the first poll completes. */
   latest(): Seen | null;
-  /** Resolves as soon as what is seen fulfils it; null when it has not within the deadline. Rejects when aborted. */
+  /** Resolves with the first state that satisfies the predicate, or with null on timeout. Rejects when aborted. */
   until(fulfilled: (seen: Seen) => boolean, deadlineMs: number, signal?: AbortSignal): Promise<Seen | null>;
-  /** Asks everybody now. */
+  /** Polls all members now. */
   refresh(): Promise<void>;
   stop(): Promise<void>;
 };
 
-/** Everything a drill works with. */
 export type Ground = {
   readonly engine: Engine;
-  /** Members and the ways to them, surveyed anew at each call. */
+  /** Discovers the members and their connection details afresh on every call. */
   readonly survey: () => Promise<readonly Access[]>;
-  /** Stopped with the drill that opened it. */
+  /** The monitor is stopped when the drill that opened it ends. */
   readonly openWatch: () => Promise<Watch>;
-  /** Applications of the project, where it names any. */
+  /** The applications that the project defines, if any. */
   readonly apps: () => Promise<readonly App[]>;
   readonly project: string;
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
 };
 
-/** What the screen and the command drive. One drill at a time. */
+/** The drill interface used by the UI and the CLI. Only one drill runs at a time. */
 export type Drills = {
-  /** Every drill against what is seen; cheap. null: the engine has not been looked at yet. `refresh` does, and at the journal. */
+  /** Plans every drill for this state; cheap. Null until `refresh` has inspected the engine and the journal. */
   plans(seen: Seen): readonly DrillPlan[] | null;
   refresh(): Promise<void>;
   readonly progress: {
     get(): DrillProgress | null;
     subscribe(listener: () => void): () => void;
   };
-  /** Starts it; what comes of it is in `progress`. Roles are read again first. @throws StackError when one is running */
+  /** Resolves the roles again and starts the drill; see `progress` for the result. @throws StackError if one is running */
   start(plan: DrillPlan): void;
-  /** Applications that are asked all through it, as they may be printed; left out: none. */
+  /** Printable names of the applications that are health-checked during a drill; omitted if there are none. */
   asks?(): readonly string[];
   /** Heals and ends the running drill; resolves when that is done. */
   stop(): Promise<void>;
-  /** Forgets a drill that is done. */
+  /** Clears a finished drill. */
   dismiss(): void;
-  /** Faults in the journal that no living process answers for, as of the last `refresh`; without those of a drill that runs here. */
+  /** Faults in the journal without a live owner, as of the last `refresh`, excluding those of a drill running here. */
   journal(): readonly JournalEntry[];
-  /** Undoes what is in the journal; the sentences of what was done. */
+  /** Undoes the faults in the journal and returns messages describing what was done. */
   heal(): Promise<readonly string[]>;
 };

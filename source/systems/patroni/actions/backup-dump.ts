@@ -6,17 +6,17 @@ import { writeWhole } from '../../kit/whole-file.ts';
 import { type DumpFacts, readDump } from './dump-facts.ts';
 import { besideLeader, lastLine, type PostgresLeader } from './postgres-leader.ts';
 
-/** Not a byte for so long: whoever sends them hangs, or is paused. */
+/** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const silentMs = 60_000;
-/** A look at who leads, after the end of it. */
+/** Timeout for checking which member is the leader after the dump has ended. */
 const lookMs = 5_000;
 
 export const dumpArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
 
 /**
- * Runs its arguments, and ends them and what they have started as soon as stdin ends, which is when nobody waits for them
- * any more: the engine itself lets a process go on that nobody listens to, with the locks that it holds. What it execs is
- * a process group of its own (runc, setns_init_linux.go).
+ * A shell script that runs its arguments and kills them and their children when stdin closes, that is, when paws-top
+ * disconnects. The engine would otherwise leave the process running with its locks held. `kill 0` is safe because each
+ * exec gets its own process group (runc, setns_init_linux.go).
  */
 const untilAlone = `exec 3<&0
 "$@" < /dev/null &
@@ -34,13 +34,13 @@ type Dump = {
   readonly leader: PostgresLeader;
   readonly path: string;
   readonly signal: AbortSignal;
-  /** How much has come so far. */
+  /** Called with the total number of bytes received so far. */
   readonly onBytes?: (bytes: number) => void;
 };
 
 /**
- * Everything that the leader has, as pg_dumpall writes it, into a file that is whole or not there; compressed where its name
- * ends in `.gz`. @throws StackError: what went wrong, and that nothing was kept
+ * Runs pg_dumpall on the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
+ * @throws StackError that gives the cause and states that no file was kept
  */
 export async function dumpLeader({ means, leader, path, signal, onBytes }: Dump): Promise<DumpFacts> {
   return writeWhole(path, async (file) => {
@@ -64,7 +64,7 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: Dump)
       else await pipeline(process.stdio, counted, file, end);
     } catch (error) {
       if (signal.aborted) throw new StackError('precondition', 'interrupted: nothing was kept', { cause: error });
-      if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // of the file
+      if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
       const why = silent.signal.aborted ? `sent nothing for ${silentMs / 1_000} s` : 'was lost in the middle';
       throw await cutShort(means, leader, why, error);
     } finally {
@@ -80,7 +80,7 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: Dump)
   });
 }
 
-/** Whoever leads by a look from now on; null: nobody. */
+/** Returns the leader according to the next snapshot, or null if there is no leader. */
 async function leadsNow(means: ActionMeans): Promise<string | null> {
   const since = Date.now();
   const patience = { deadlineMs: lookMs, what: 'another look at who leads' };

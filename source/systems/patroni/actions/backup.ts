@@ -11,11 +11,11 @@ import { postgresLeader } from './postgres-leader.ts';
 
 const replace: Choice = { id: 'replace', label: 'replace it' };
 
-/** What was written, in a sentence. */
+/** Summarises a finished dump: file name, databases, size and source member. */
 const dumpedText = (path: string, { databases, bytes: size }: DumpFacts, member: string): string =>
   `${basename(path)}: ${list(databases.map(({ name }) => plain(name)).filter((name) => name !== 'template1'))}, ${bytes(size)} of SQL, from ${member}`;
 
-/** Why a backup or restore is not to be had by what is seen; null: it is. */
+/** Returns why backup and restore are unavailable in this state, or null if they are available. */
 export function noLeader({ report }: Seen): string | null {
   if (report.patroni === null) return 'there is no Patroni';
   return report.patroni.leader === null ? 'nobody leads' : null;

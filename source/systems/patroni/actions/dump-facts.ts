@@ -5,27 +5,27 @@ import { isTemporaryName } from './restore-names.ts';
 
 export type DumpDatabase = {
   readonly name: string;
-  /** What follows the name in its CREATE DATABASE; null for `postgres` and `template1`, which pg_dumpall expects to exist. */
+  /** The text after the name in CREATE DATABASE; null for `postgres` and `template1`, which pg_dumpall expects to exist. */
   readonly create: string | null;
-  /** What follows the name in the ALTER DATABASE statements that set its connection limit and template flag. */
+  /** The text after the name in the ALTER DATABASE statements that set the connection limit and the template flag. */
   readonly opening: readonly string[];
 };
 
-/** What a dump of a whole server contains. SQL is latin1, as in `DumpPiece`. */
+/** A summary of a pg_dumpall dump. SQL text is decoded as latin1, as in `DumpPiece`. */
 export type DumpFacts = {
-  /** Why it cannot be restored, continuing a sentence that begins with the file's name; null: it can. */
+  /** Why the dump cannot be restored, worded to follow the file name in a sentence; null if it can be restored. */
   readonly problem: string | null;
-  /** pg_dumpall has written its last line: nothing is missing. */
+  /** Whether the dump ends with pg_dumpall's footer, which shows that it is not truncated. */
   readonly complete: boolean;
   readonly databases: readonly DumpDatabase[];
   readonly roles: readonly string[];
-  /** The statements before the first database: roles and tablespaces. Holds password hashes. */
+  /** The statements before the first database, which define roles and tablespaces. They contain password hashes. */
   readonly globals: readonly string[];
-  /** Of the server that it was taken from, `15.14`; null: it does not say. */
+  /** Version of the source server, such as `15.14`; null if the dump does not state it. */
   readonly version: string | null;
-  /** pg_cron can be created only in the database that `cron.database_name` names, so not in a temporary one. */
+  /** pg_cron can be created only in the database set in `cron.database_name`, and therefore not in a temporary one. */
   readonly hasPgCron: boolean;
-  /** Of SQL, uncompressed. */
+  /** Uncompressed size of the SQL. */
   readonly bytes: number;
   readonly rows: number;
 };
@@ -34,14 +34,14 @@ const header = /^(?:\xef\xbb\xbf)?(?:.*\r?\n){0,4}-- PostgreSQL database cluster
 const headerBytes = 1_024;
 const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
 const footerBytes = 400;
-/** pg_dump writes a few empty lines in a row at most. */
+/** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
 
 const notADump = 'is not a dump of pg_dumpall';
 const rewritten = (how: string): string =>
   `was saved ${how}, which changes the data: have pg_dumpall write it itself (--file)`;
 
-/** Collects the facts of a dump as it passes, in bounded memory. After the first problem it only watches for the last line. */
+/** Summarises a dump as it is streamed, in bounded memory. After the first problem it only checks for the footer. */
 export function readDump() {
   const pieces = dumpPieces();
   const databases = new Map<string, { name: string; create: string | null; opening: string[] }>();
@@ -54,7 +54,7 @@ export function readDump() {
 
   function readHeader(chunk: Buffer): void {
     head += chunk.toString('latin1', 0, headerBytes);
-    // As `>` of Windows PowerShell writes it.
+    // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
     if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDump(rewritten('in UTF-16'));
     const match = header.exec(head);
     if (match?.[1] === '\r') throw invalidDump(rewritten('with the line ends of Windows'));
@@ -79,7 +79,7 @@ export function readDump() {
       if (statement?.kind === 'creates') database.create = statement.after;
       if (statement?.kind === 'opens') database.opening.push(statement.after);
     } else if (databases.size === 0) {
-      // Each string also costs a header and a place in the array.
+      // The 64 bytes account for the string's header and its array slot.
       globalBytes += text.length + 64;
       if (globalBytes > maxLineBytes) throw invalidDump('has more than 16 MB of SQL before its first database');
       globals.push(text);
@@ -119,7 +119,7 @@ export function readDump() {
       return {
         problem: problem ?? finalProblem(complete),
         complete,
-        // A backup that was taken during a restore also holds that restore's temporary objects.
+        // A backup taken during a restore also contains the temporary objects of that restore.
         databases: [...databases.values()].filter(({ name }) => !isTemporaryName(name)),
         roles: globals.flatMap((text) => namesIn('createRole', text)).filter((name) => !isTemporaryName(name)),
         globals,
@@ -132,5 +132,5 @@ export function readDump() {
   };
 }
 
-/** These exist on every server. */
+/** These databases exist on every server. */
 const standing: readonly string[] = ['postgres', 'template1'];

@@ -1,35 +1,35 @@
 import { StackError } from '../../../base/errors.ts';
 
 /**
- * A piece of a dump: a line of SQL without its newline, or table rows as they are. A newline between quotes does not end a
- * line, so the text of a function body is never mistaken for a statement. Text is latin1, so no byte is lost.
+ * A piece of a dump: a line of SQL without its newline, or raw COPY rows. A newline inside quotes does not end a line,
+ * so a function body is never mistaken for a statement. Text is decoded as latin1, which preserves every byte.
  */
 export type DumpPiece =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'rows'; readonly bytes: Buffer };
 
-/** A line is held in memory; rows are streamed and have no limit. */
+/** Lines are limited because they are held in memory. Rows are streamed and have no limit. */
 export const maxLineBytes = 16 * 1024 * 1024;
 const maxQuotedNewlines = 200_000;
 
 const newline = 10;
 const rowsEnd = Buffer.from('\n\\.\n');
 
-/** The message continues a sentence that begins with the file's name. */
+/** Creates the error for an invalid dump. Its message is worded to follow the file name in a sentence. */
 export const invalidDump = (why: string): StackError => new StackError('garbage', why);
 
 /** Splits the output of pg_dumpall, chunk by chunk. @throws StackError `garbage` for content that pg_dumpall never writes */
 export function dumpPieces() {
   let pending: Buffer = Buffer.alloc(0);
   let inRows = false;
-  /** What is pending begins within a row. */
+  /** Whether `pending` starts in the middle of a row. */
   let midRow = false;
-  /** The current line: the parts scanned for quotes, the rest, and the delimiter that closes the open quote. */
+  /** The current line, split into the part already scanned for quotes and the rest. `quote` closes the open quote. */
   let [scanned, unscanned] = ['', ''];
   let quote: string | null = null;
   let quotedNewlines = 0;
 
-  /** As many as are known to be rows: all but what might be the beginning of their end. */
+  /** Consumes the pending row data, except for trailing bytes that could be the start of the COPY terminator. */
   function takeRows(): Buffer {
     const atOnce = !midRow && pending.subarray(0, 3).equals(rowsEnd.subarray(1));
     const end = atOnce ? 0 : pending.indexOf(rowsEnd) + 1;
@@ -41,7 +41,7 @@ export function dumpPieces() {
     return bytes;
   }
 
-  /** null: the line continues in the next chunk. */
+  /** Consumes the next line. Returns null if the line continues in the next chunk. */
   function takeLine(): string | null {
     for (;;) {
       const end = pending.indexOf(newline);
@@ -62,7 +62,7 @@ export function dumpPieces() {
 
   return {
     *push(chunk: Buffer): Generator<DumpPiece> {
-      // PostgreSQL's text types cannot hold a zero byte, and bytea is written in hex.
+      // PostgreSQL's text types cannot hold a NUL byte, and bytea is written in hex.
       if (chunk.includes(0)) throw invalidDump('contains zero bytes, so it is damaged or not a dump of pg_dumpall');
       pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
       for (;;) {
@@ -77,7 +77,7 @@ export function dumpPieces() {
         inRows = text.startsWith('COPY ') && text.endsWith(' FROM stdin;');
       }
     },
-    /** Whether the input so far ends outside rows and quotes. */
+    /** Whether the input so far ends outside COPY data and outside quotes. */
     isBalanced: (): boolean => !inRows && quote === null,
   };
 }
@@ -85,7 +85,7 @@ export function dumpPieces() {
 /** The tag of a dollar quote cannot follow a letter: `a$b$` is an identifier (PostgreSQL manual, Lexical Structure). */
 const token = /['"\\]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]{0,200})?\$/g;
 
-/** pg_dump doubles a quote within quotes and never escapes it with a backslash (string_utils.c, appendStringLiteral). */
+/** pg_dump escapes a quote by doubling it, never with a backslash (string_utils.c, appendStringLiteral). */
 function openQuoteAfter(text: string, openBefore: string | null): string | null {
   let open = openBefore;
   for (let at = 0; at < text.length; ) {

@@ -1,10 +1,10 @@
-/** Recognises the statements of a dump that reach beyond one database. Patterns follow pg_dumpall.c and pg_dump.c, dumpDatabase. */
+/** Parses the cluster-wide statements of a dump. The patterns follow pg_dumpall.c and pg_dump.c, dumpDatabase. */
 import { invalidDump } from './dump-lines.ts';
 
 /** Names have at most 63 bytes, each of which may be a doubled quote. */
 const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s";]{1,200}`;
 
-/** The name that an identifier in a dump stands for. */
+/** Decodes an identifier from a dump as UTF-8 and removes its quotes. */
 function nameOf(word: string): string {
   const text = Buffer.from(word, 'latin1').toString('utf8');
   return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
@@ -13,7 +13,7 @@ function nameOf(word: string): string {
 export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 export const quoteText = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
 
-/** The database of a `\connect`; null for other lines. @throws StackError `garbage` for a psql command that pg_dumpall does not write */
+/** Returns the database of a `\connect` line, else null. @throws StackError `garbage` for an unexpected psql command */
 export function connectTarget(text: string): string | null {
   if (!text.startsWith('\\') || /^\\(restrict|unrestrict|encoding) \w+$/.test(text)) return null;
   const plain = new RegExp(String.raw`^\\connect (${identifier})$`).exec(text)?.[1];
@@ -30,14 +30,14 @@ const aboutDatabase = new RegExp(
 
 export type DatabaseStatement = {
   readonly database: string;
-  /** `opens`: takes effect when the database is opened to clients. */
+  /** `opens` sets the connection limit or template flag, and is applied when the database is opened to clients. */
   readonly kind: 'creates' | 'opens' | 'other';
   /** The text before and after the name. */
   readonly before: string;
   readonly after: string;
 };
 
-/** A statement that names a database; null for other lines. */
+/** Parses a statement that names a database. Returns null for any other line. */
 export function databaseStatement(text: string): DatabaseStatement | null {
   const [whole, before, word] = aboutDatabase.exec(text) ?? [];
   if (whole === undefined || before === undefined || word === undefined) return null;
@@ -54,6 +54,6 @@ const globalPatterns = {
   createTablespace: new RegExp(`^CREATE TABLESPACE (${identifier}) `),
 };
 
-/** The names in a statement of that kind; empty for other lines. */
+/** Returns the names in a statement of the given kind, or an empty array for any other line. */
 export const namesIn = (kind: keyof typeof globalPatterns, text: string): readonly string[] =>
   globalPatterns[kind].exec(text)?.slice(1).map(nameOf) ?? [];

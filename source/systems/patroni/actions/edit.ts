@@ -20,7 +20,7 @@ import {
 } from './setting.ts';
 
 const sendDeadlineMs = 10_000;
-/** Each member takes it in its next round, loop_wait; those with a longer one are waited for a while. */
+/** Each member applies a change in its next HA cycle (loop_wait). This timeout also allows for a longer loop_wait. */
 const takenDeadlineMs = 45_000;
 
 export const patroniEdit: Action = {
@@ -71,7 +71,7 @@ async function preview({ input, seen, means }: Given): Promise<Preview> {
   });
 }
 
-/** `unknown`: Postgres can't be asked. */
+/** Returns `unknown` if Postgres cannot be queried, and null if it has no such parameter. */
 const parameterAt = (way: Access, name: string): Promise<Parameter | 'unknown' | null> =>
   readParameter(way, name).catch((error: unknown) => {
     if (error instanceof StackError) return 'unknown';
@@ -130,7 +130,7 @@ async function run(running: Running): Promise<string> {
 
 const waits = 'waits for a restart';
 
-/** How a member stood before: its last round with etcd, s by its own clock, and what its Postgres has. */
+/** A member's state before the change: its `dcs_last_seen` (seconds, by its own clock) and the parameter's value. */
 type Standing = { readonly round: number; readonly shown: string | null };
 const nothingKnown: Standing = { round: 0, shown: null };
 
@@ -141,8 +141,8 @@ async function standing(way: Access, name: string | null): Promise<Standing> {
 }
 
 /**
- * Resolves with how it stands at that member, once it has taken the change: its Postgres has another value or waits for a
- * restart, or so many seconds of rounds have gone by, as where the value was so before. @throws StackError `timeout`
+ * Waits until the member has applied the change, and describes the result. It is applied when the value changes, a
+ * restart is pending, or `rounds` seconds have passed (the value may have been the same). @throws StackError `timeout`
  */
 function taken(
   { signal }: Running,

@@ -10,7 +10,7 @@ import { askPostgresOnce } from '../ask/ask-once.ts';
 import { patroniWay } from './rest.ts';
 import { notAnswering } from './restart.ts';
 
-/** What runs for less may be another query by the time somebody has answered. */
+/** Returns the query text only after 3 s of runtime: a shorter query may be over by the time the user confirms. */
 const query = `
 select usename as user, datname as database, application_name as application, backend_type as kind,
   to_char(backend_start at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS') as since,
@@ -24,7 +24,7 @@ const wayOf = async (means: ActionMeans, { member, name }: Target): Promise<Acce
 
 const read = async (way: Access, pid: string) => (await askPostgresOnce(way, query, [pid]))[0];
 
-/** By PostgreSQL's own functions (its manual, Server Signaling Functions): signals, so that it says itself when it has ended. */
+/** These functions only send a signal (PostgreSQL manual, Server Signaling Functions), so the action polls for the result. */
 const functions = { cancel: 'pg_cancel_backend', end: 'pg_terminate_backend' } as const;
 
 export const endSession: Action = {

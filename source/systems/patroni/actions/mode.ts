@@ -3,13 +3,13 @@ import type { Action, Running, Seen } from '../../kit/types.ts';
 import { changePatroni, patroniLiteral, patroniWays } from './rest.ts';
 
 const sendDeadlineMs = 10_000;
-/** Each member looks every loop_wait, and every third time tells us. */
+/** Each member reads the setting once per loop_wait, and paws-top fetches its cluster view only on every third poll. */
 const toldDeadlineMs = 60_000;
 
 const base = { scope: 'cluster', system: 'patroni', many: false, ask: null } as const;
 const path = '/config';
 
-/** PATCH /config, awaited until every member that answers says so (patroni docs/pause.rst). */
+/** Sends PATCH /config and waits until every responsive member reports the new mode (patroni docs/pause.rst). */
 async function setPaused({ means, seen, say, signal }: Running, paused: boolean): Promise<void> {
   const body = bodyFor(paused);
   const [way] = patroniWays(await means.access(), seen.report.patroni?.leader ?? null);

@@ -2,12 +2,12 @@ import type { Access } from '../../../engine/types.ts';
 import { listOf, textOf } from '../../kit/fields.ts';
 import { askPostgresOnce } from '../ask/ask-once.ts';
 
-/** A parameter as one Postgres has it (PostgreSQL documentation, view pg_settings). */
+/** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
 export type Parameter = {
   readonly name: string;
-  /** With its unit, as SHOW prints it. */
+  /** The current value with its unit, as SHOW prints it. */
   readonly shown: string;
-  /** `postmaster`: only a restart changes it. */
+  /** `postmaster` means that a change requires a restart. */
   readonly context: string;
   /** `bool`, `enum`, `integer`, `real`, `string`. */
   readonly type: string;
@@ -20,7 +20,7 @@ const query = `
 select name, current_setting(name) as shown, context, vartype, enumvals, min_val, max_val
 from pg_settings where lower(name) = lower($1)`;
 
-/** Null where this Postgres has none of that name. @throws StackError */
+/** Returns null if the server has no parameter with that name. @throws StackError */
 export async function readParameter(access: Access, name: string): Promise<Parameter | null> {
   const [row] = await askPostgresOnce(access, query, [name]);
   if (row === undefined) return null;
@@ -36,7 +36,7 @@ export async function readParameter(access: Access, name: string): Promise<Param
   };
 }
 
-/** Of what all members have to agree on Patroni takes nothing lower, and sets its default (postgresql/config.py, CMDLINE_OPTIONS). */
+/** Patroni replaces a value below these minimums with its default (postgresql/config.py, CMDLINE_OPTIONS). */
 const leastOfPatroni: Readonly<Record<string, readonly [least: number, usual: number]>> = {
   max_connections: [25, 100],
   max_wal_senders: [3, 10],
@@ -45,18 +45,18 @@ const leastOfPatroni: Readonly<Record<string, readonly [least: number, usual: nu
   max_locks_per_transaction: [32, 64],
 };
 
-/** Why PostgreSQL would not take this value, a sentence; null: as far as can be told it would. */
+/** Returns why PostgreSQL would reject the value, or null if these checks find no problem. */
 export function unfit({ name, type, context, allowed, min, max }: Parameter, value: unknown): string | null {
   if (context === 'internal') return `${name} is told by PostgreSQL and can't be set`;
   const text = String(value);
   if (type === 'enum' && !allowed.includes(text.toLowerCase())) {
-    // A boolean word is taken by most.
+    // Most enum parameters also accept boolean keywords.
     if (!/^(on|off|true|false)$/i.test(text)) return `${name} is one of ${allowed.join(', ')}`;
   }
   if (type === 'bool' && !/^(on|off|true|false|yes|no|1|0)$/i.test(text)) return `${name} is on or off`;
   if (type === 'integer' || type === 'real') {
     if (!/^-?[\d.]+\s*[A-Za-z]*$/.test(text)) return `${name} is a number, and "${text}" is none`;
-    // With a unit it is PostgreSQL's to judge.
+    // A value with a unit becomes NaN here and is left for PostgreSQL to validate.
     const plain = Number(text);
     if (!Number.isNaN(plain) && ((min !== null && plain < min) || (max !== null && plain > max))) {
       return `${name} is between ${min} and ${max}`;

@@ -5,25 +5,25 @@ import type { Access, ContainerDetails } from '../../../engine/types.ts';
 import type { ActionMeans } from '../../kit/types.ts';
 import { postgresEnv } from '../console.ts';
 
-/** The Postgres that Patroni has lead, as its own programs inside the container reach it. Holds secrets. */
+/** How to reach the leader's Postgres with the client programs inside its container. Contains secrets. */
 export type PostgresLeader = {
   readonly member: string;
   readonly containerId: string;
-  /** libpq's variables, the password among them. */
+  /** The libpq environment variables, including the password. */
   readonly env: Readonly<Record<string, string>>;
-  /** Roles that Patroni itself logs in as, as far as the environment of the container tells. */
+  /** The roles that Patroni logs in as, as far as the container's environment reveals them. */
   readonly roles: readonly string[];
 };
 
 const leaderDeadlineMs = 10_000;
-/** Of stderr, so much from its end is kept. */
+/** Only this many characters from the end of stderr are kept. */
 const keptStderr = 8_192;
 
-/** @throws StackError `precondition`: who leads is not known, or nobody can */
+/** @throws StackError `precondition` if there is no Patroni, no leader, or no container for the leader */
 export async function postgresLeader(means: ActionMeans): Promise<PostgresLeader> {
   let patroni = means.seen()?.report.patroni ?? null;
   if (patroni?.leader === null) {
-    // A first look, or one in the middle of an election.
+    // This may be the first poll, or an election may be in progress.
     const patience = { deadlineMs: leaderDeadlineMs, what: 'a Patroni member leads' };
     const seen = await means.until(({ report }) => report.patroni?.leader != null, patience).catch(() => null);
     patroni = seen?.report.patroni ?? patroni;
@@ -60,21 +60,21 @@ export function postgresMembers(
   });
 }
 
-/** Where images keep Postgres's programs when they are not on the path. */
+/** Adds to PATH the directories in which common images install the Postgres programs. */
 const findPrograms = `for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /opt/bitnami/postgresql/bin; do
   [ -d "$folder" ] && PATH="$PATH:$folder"
 done`;
 
 export type LeaderProcess = {
-  /** Its stdin and stdout. */
+  /** The process's stdin and stdout. */
   readonly stdio: Duplex;
-  /** Its end of stderr, without what the program itself told. */
+  /** Returns the tail of the process's stderr. */
   said(): string;
-  /** null while it runs. */
+  /** Returns null while the process is running. */
   exitCode(): number | null;
 };
 
-/** A shell script beside the leading Postgres, `argv` its arguments. No secret is in its command line. */
+/** Runs a shell script with the arguments `argv` in the leader's container. Secrets stay out of the command line. */
 export async function besideLeader(
   { engine }: Pick<ActionMeans, 'engine'>,
   { containerId, env }: PostgresLeader,
@@ -96,7 +96,7 @@ export async function besideLeader(
   return { stdio, said: () => stderr, exitCode: () => exitCode };
 }
 
-/** The last thing that a program complained of, harmless to a terminal. */
+/** Returns the last error line of stderr (or else its last line), with terminal control characters removed. */
 export function lastLine(said: string): string {
   const lines = said.split('\n').filter((line) => line.trim() !== '');
   const errors = lines.filter((line) => /\b(ERROR|FATAL|PANIC|error):/.test(line));

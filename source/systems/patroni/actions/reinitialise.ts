@@ -8,12 +8,12 @@ import { changePatroni, patroniLiteral, patroniWay, readPatroni } from './rest.t
 import { notAnswering } from './restart.ts';
 
 const sendDeadlineMs = 20_000;
-/** A copy of the leader's data goes over the network. */
+/** Long enough to copy the leader's data over the network. */
 const copyDeadlineMs = 900_000;
 const path = '/reinitialize';
 const body = { force: true };
 
-/** Asks the report, because Patroni has `replication_state` only from 3.0.4 on (docs/releases.rst). */
+/** Reads the state from the report, because Patroni only provides `replication_state` since 3.0.4 (docs/releases.rst). */
 const isStreamingSince = (member: string, { snapshot, report }: Seen, since: number): boolean =>
   (snapshot.patroni?.find(({ name }) => name === member)?.reading.at ?? 0) >= since &&
   report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming';
@@ -57,7 +57,7 @@ export const patroniReinitialise: Action = {
     const before = await startOf();
     say(`${name}: ${await changePatroni(way, { method: 'POST', path, body }, sendDeadlineMs)}`);
     const renewed = async (): Promise<true | null> => {
-      signal.throwIfAborted(); // the copy goes on without us
+      signal.throwIfAborted(); // aborting only stops the wait; Patroni continues the copy
       const now = await readPatroni(way, '/patroni');
       const fresh = (now.postmaster_start_time ?? null) !== null && now.postmaster_start_time !== before;
       return fresh ? true : null;

@@ -7,7 +7,7 @@ import { basicAuthorization, type JsonClient, openJsonClient, type TextAnswer } 
 
 const lookDeadlineMs = 2_000;
 
-/** Uses a member's REST interface, with its credentials, for as long as the call takes. */
+/** Opens an authenticated client for a member's REST API, passes it to `use`, and closes it afterwards. */
 export async function withPatroni<T>(access: Access, use: (client: JsonClient) => Promise<T>): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw failure('unreachable', member.name, undefined, 'no published port, no address');
@@ -21,7 +21,7 @@ export async function withPatroni<T>(access: Access, use: (client: JsonClient) =
   }
 }
 
-/** The ways to Patroni's members; with the one named first. @throws StackError `unreachable` when there is none */
+/** Returns the connections to the Patroni members, with `first` at the front. @throws StackError `unreachable` if none */
 export function patroniWays(access: readonly Access[], first: string | null = null): readonly [Access, ...Access[]] {
   const ways = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
   const [best, ...others] = ways.toSorted((a, b) => Number(b.member.name === first) - Number(a.member.name === first));
@@ -29,21 +29,21 @@ export function patroniWays(access: readonly Access[], first: string | null = nu
   return [best, ...others];
 }
 
-/** The way to this member. @throws StackError `unreachable` */
+/** Returns the connection to the named member. @throws StackError `unreachable` */
 export function patroniWay(access: readonly Access[], name: string): Access {
   const [way] = patroniWays(access, name);
   if (way.member.name !== name) throw failure('unreachable', name, undefined, 'no published port, no address');
   return way;
 }
 
-/** A JSON document of one member, whatever its status. @throws StackError */
+/** Fetches a JSON document from a member, ignoring the HTTP status. @throws StackError */
 export async function readPatroni(access: Access, path: string): Promise<Fields> {
   return asked(access, lookDeadlineMs, async (client, signal) => fieldsOf((await client.get(path, signal)).body));
 }
 
 /**
- * Sends a request that changes something, and resolves with Patroni's own words. @throws StackError `rejected`, with its
- * words, unless it answers 2xx
+ * Sends a request that changes state, and resolves with Patroni's response text.
+ * @throws StackError `rejected`, including that text, unless the status is 2xx
  */
 export async function changePatroni(
   access: Access,
@@ -55,11 +55,11 @@ export async function changePatroni(
     method === 'PATCH' ? client.patchForText(path, body, signal) : client.postForText(path, body, signal),
   );
   if (status >= 200 && status < 300) return text.trim();
-  const words = text.startsWith('<') ? '' : `, ${text.trim()}`; // Python's own page, for what is not even a request
+  const words = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
   throw failure('rejected', subjectOf(access.member.name, access.endpoint), undefined, `HTTP ${status}${words}`);
 }
 
-/** As it is sent, for a dialog: `PATCH /config {"pause":true}`. */
+/** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */
 export const patroniLiteral = (method: 'POST' | 'PATCH', path: string, body: object): string =>
   `${method} ${path} ${JSON.stringify(body)}`;
 

@@ -9,13 +9,13 @@ import { patroniLeadership, streamsAsBefore } from '../leadership.ts';
 import { changePatroni, patroniLiteral, patroniWay, readPatroni } from './rest.ts';
 
 const sendDeadlineMs = 10_000;
-/** Patroni answers when its Postgres is up again (patroni/api.py, do_POST_restart). */
+/** Patroni responds only once Postgres is up again (patroni/api.py, do_POST_restart). */
 const restartDeadlineMs = 120_000;
 const pendingOnly = { restart_pending: true };
 
 const memberOf = (target: Target): string => target.member ?? target.name;
 
-/** Null where Patroni at that member answers. */
+/** Returns an "unavailable" reason if Patroni does not answer on the target member, and null if it does. */
 export function notAnswering(target: Target, { report }: Seen): string | null {
   const row = report.patroni?.members.find(({ name }) => name === memberOf(target));
   return row?.reading === 'ok' ? null : 'Patroni does not answer there';
@@ -24,7 +24,7 @@ export function notAnswering(target: Target, { report }: Seen): string | null {
 const pendingMembers = ({ report }: Seen): readonly string[] =>
   (report.patroni?.members ?? []).filter(({ pendingRestart }) => pendingRestart).map(({ name }) => name);
 
-/** Postgres of this member through a restart by Patroni, which keeps the leader's lock meanwhile. */
+/** Restarts a member's Postgres through Patroni, which keeps the leader lock during the restart. */
 async function restartOne(running: Running, name: string, body: object): Promise<Access> {
   const { means, say } = running;
   const way = patroniWay(await means.access(), name);
@@ -144,8 +144,8 @@ const orderedPending = (seen: Seen): readonly string[] =>
   ).map(memberOf);
 
 /**
- * A setting that a standby must not have lower than its leader (max_connections and the like) is lowered at the leader
- * first; a replica that is restarted before still waits afterwards. Then the leader is next, and the replicas again.
+ * Some settings, such as max_connections, must not be lower on a standby than on the leader. A replica that restarts
+ * before the leader lowers one still has a restart pending. In that case the leader goes next, then the replicas again.
  */
 async function restartPending(running: Running): Promise<string> {
   const { means, seen, signal } = running;

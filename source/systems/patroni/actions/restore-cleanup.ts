@@ -12,7 +12,7 @@ type Leftovers = {
   readonly subscriptions: readonly { readonly name: string; readonly database: string }[];
 };
 
-/** Also ends the restore's sessions: its psql in the container outlives a killed paws-top. */
+/** Also terminates the restore's sessions, because psql keeps running in the container if paws-top is killed. */
 const leftoversQuery = (pattern: string): string => `select json_build_object(
   'sessions', (select count(pg_terminate_backend(pid)) from pg_stat_activity where application_name ~ '${pattern}'),
   'databases', (select coalesce(json_agg(datname order by datname), '[]') from pg_database where datname ~ '${pattern}'),
@@ -34,7 +34,7 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
     SELECT 'ALTER DATABASE ${database} IS_TEMPLATE false' FROM pg_database WHERE datname = '${database}' AND datistemplate \\gexec
     SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '${database}';
     DROP DATABASE IF EXISTS ${database} WITH (FORCE);`;
-  // The swap drops this role, so members remain only if they were added in vain. One that owns something by now is kept.
+  // This role exists only if no swap happened, so the roles added as its members are unused. Keep any that own objects.
   const dropRole = (role: string): string => `
     DO $$ DECLARE added text; BEGIN
       FOR added IN SELECT member::regrole::text FROM pg_auth_members WHERE roleid = to_regrole('${role}') AND member <> current_user::regrole LOOP
@@ -45,13 +45,13 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
   return [...subscriptions.map(dropSubscription), ...databases.map(dropDatabase), ...roles.map(dropRole)].join('\n');
 }
 
-/** A terminated session takes a moment to end, and another process may be removing the same objects. */
+/** A terminated session takes a moment to exit, and another process may be removing the same objects. */
 const maxRounds = 20;
 const maxFailures = 3;
 
 /**
- * Removes the sessions, databases and roles of one restore, or of all, until the server shows none. Resolves with how far the
- * restore had come; null if nothing was left. @throws StackError if something remains
+ * Removes the sessions, databases and roles of one restore (or of all restores) until none remain. Resolves with the
+ * stage that the restore had reached, or null if there was nothing to remove. @throws StackError if something remains
  */
 export async function removeLeftovers(server: Server, runId?: string): Promise<'swapped' | 'not-swapped' | null> {
   const query = leftoversQuery(temporaryPattern(runId));

@@ -5,20 +5,20 @@ import { incompleteSetting, isTemporaryName } from './restore-names.ts';
 
 /** pg_dump's comment on each object, between two lines of `--` (pg_backup_archiver.c, _printTocEntry). */
 const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
-/** Earlier versions kept their heartbeat and ledgers there. Such tables disturb publications, so they are not brought back. */
+/** Earlier paws-top versions kept heartbeat and ledger tables here. They interfere with publications and are not restored. */
 const ownSchema = 'paws_top';
 
-/** Text of ours as the latin1 that lines of a dump are held in. */
+/** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
 export const asDumpText = (text: string): string => Buffer.from(text).toString('latin1');
 
 /**
- * Edits a dump so that it only fills databases which exist already: `targets` maps each database of the dump to the one that is
- * filled in its place. Roles, CREATE DATABASE and connection limits are left to `restore-sql.ts`. Omitted SQL leaves empty lines,
- * so that psql's line numbers are those of the file.
+ * Rewrites a dump so that it only loads data into existing databases. `targets` maps each database in the dump to the
+ * database to load it into. `restore-sql.ts` handles roles, CREATE DATABASE and connection limits. Omitted SQL is
+ * replaced by empty lines, so that psql's line numbers match the file.
  */
 export function dumpEditor(targets: ReadonlyMap<string, string>) {
   const pieces = dumpPieces();
-  /** False before the first `\connect`, and within a temporary database that the backup happened to include. */
+  /** False before the first `\connect`, and inside a temporary database that the backup happened to include. */
   let isConnected = false;
   let isOwnObject = false;
   let previous = '';
@@ -45,7 +45,7 @@ export function dumpEditor(targets: ReadonlyMap<string, string>) {
       isConnected = target !== null;
       return target === null ? null : asDumpText(connectCommand(target));
     }
-    // These come in pairs, which must stay whole.
+    // These commands come in pairs, and both halves must be kept.
     if (/^\\(un)?restrict /.test(text)) return text;
     const statement = databaseStatement(text);
     if (statement !== null) {
@@ -53,7 +53,7 @@ export function dumpEditor(targets: ReadonlyMap<string, string>) {
       if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteSetting)) return null;
       return statement.before + asDumpText(quoteName(target)) + statement.after;
     }
-    // A SET after an omitted object applies to the objects that follow.
+    // Keep a SET that follows an omitted object, because it applies to the objects after it.
     return isConnected && (!isOwnObject || text.startsWith('SET ')) ? text : null;
   }
 
@@ -68,6 +68,6 @@ export function dumpEditor(targets: ReadonlyMap<string, string>) {
   };
 }
 
-/** As a connection string, so that psql cannot mistake a name for one. */
+/** Always passes a connection string, because psql could mistake a plain database name for one. */
 const connectCommand = (database: string): string =>
   `\\connect -reuse-previous=on ${quoteName(`dbname='${database.replace(/['\\]/g, '\\$&')}'`)}`;

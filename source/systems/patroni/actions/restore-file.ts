@@ -5,7 +5,7 @@ import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
 import { type DumpFacts, readDump } from './dump-facts.ts';
 
-/** The text of a dump, also of a compressed one, whatever its name is. */
+/** Opens a dump for reading, and decompresses it if it has a gzip header, regardless of the file name. */
 async function openDump(path: string): Promise<Readable> {
   const head = Buffer.alloc(2);
   const handle = await open(path);
@@ -18,7 +18,7 @@ async function openDump(path: string): Promise<Readable> {
   return file.pipe(gunzip);
 }
 
-/** Changes when the file does. @throws StackError `precondition` */
+/** Returns a fingerprint that changes when the file changes. @throws StackError `precondition` */
 export async function fileVersion(path: string): Promise<string> {
   const file = await stat(path).catch((error: unknown) => {
     throw new StackError('precondition', `${path} can't be read`, { cause: error });
@@ -34,10 +34,10 @@ export async function fileVersion(path: string): Promise<string> {
 
 export type CheckedDump = DumpFacts & { readonly path: string; readonly fileVersion: string };
 
-/** The preview and the restore ask about the same file, which may be large. */
+/** Caches the last result, because the preview and the restore both check the same, possibly large, file. */
 let lastChecked: CheckedDump | null = null;
 
-/** Reads a dump to its end, or to its first problem. @throws StackError `precondition` if it cannot be read, or is interrupted */
+/** Scans a dump up to its end or first problem. @throws StackError `precondition` on a read error or interruption */
 export async function checkDump(path: string, signal?: AbortSignal): Promise<CheckedDump> {
   const version = await fileVersion(path);
   if (lastChecked?.fileVersion === version) return lastChecked;
@@ -59,7 +59,7 @@ export async function* chunksOf(path: string): AsyncGenerator<Buffer> {
   }
 }
 
-/** Why a server cannot take this dump, a sentence; null: it can. `server`: its version as Postgres counts. */
+/** Returns why the server's version cannot restore this dump, or null if it can. `server` is `server_version_num`. */
 export function versionProblem(path: string, dump: Pick<DumpFacts, 'version'>, server: number): string | null {
   if (server < 130_000) return 'restore requires PostgreSQL 13 or newer';
   const major = Number.parseInt(dump.version ?? '0', 10);

@@ -3,15 +3,15 @@ import { randomBytes } from 'node:crypto';
 export const newRunId = (): string => randomBytes(4).toString('hex');
 
 /**
- * The names of what one restore creates on the server. A database with such a name never holds live data: before the swap it is
- * a partial copy, after the swap it is the replaced one. Dropping all of them is therefore safe at any moment.
+ * Returns the names of the objects that one restore creates. Such a database never holds live data: before the swap it
+ * is a partial copy, and afterwards it is the replaced database. It is therefore always safe to drop all of them.
  */
 export function restoreNames(runId: string) {
   const run = `paws_top_restore_${runId}`;
   return {
     /**
-     * The `application_name` of its sessions; the empty database that the swap connects to, since a session cannot rename its
-     * own; and the role that has the added roles as members until the swap.
+     * Used for three things: the `application_name` of the restore's sessions; the empty database that the swap
+     * connects to (a session cannot rename its own database); and the role that groups the added roles until the swap.
      */
     run,
     staged: (index: number): string => `${run}_new${index}`,
@@ -19,10 +19,10 @@ export function restoreNames(runId: string) {
   };
 }
 
-/** A regular expression, for JavaScript and PostgreSQL, that matches the names of one restore, or of any. */
+/** A regular expression, valid in JavaScript and PostgreSQL, for the names of one restore, or by default of any. */
 export const temporaryPattern = (runId = '[0-9a-f]{8}'): string => `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
 
 export const isTemporaryName = (name: string): boolean => new RegExp(temporaryPattern()).test(name);
 
-/** A database has this setting, with the id of the run, while an in-place restore has not filled it. */
+/** Marks a database that an in-place restore has not finished loading. The setting's value is the run id. */
 export const incompleteSetting = 'paws_top.incomplete_restore';

@@ -9,7 +9,7 @@ export const restoreArgv = [
 ] as const;
 
 const options = [
-  // Statements with password hashes stay out of the server's log, whatever becomes of them.
+  // Keep statements with password hashes out of the server log, even if they fail or are slow.
   ...['log_min_error_statement=panic', 'log_statement=none', 'log_min_duration_statement=-1'],
   ...['log_duration=off', 'client_min_messages=warning'],
   // A database's own settings, which the dump restores before its tables, must not stop the restore.
@@ -18,7 +18,7 @@ const options = [
   .map((setting) => `-c ${setting}`)
   .join(' ');
 
-/** psql also exits with 0 when its input is cut off, so the end of the script is confirmed by this line. */
+/** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
 const endMark = 'paws-top: end of script';
 
 export type Server = { readonly engine: Engine; readonly leader: PostgresLeader };
@@ -27,14 +27,14 @@ type PsqlOptions = {
   /** Default `postgres`. */
   readonly database?: string;
   readonly applicationName?: string;
-  /** How long psql may neither read nor finish. The default allows for the checkpoint of a DROP DATABASE. */
+  /** How long psql may go without reading input or exiting. The default allows for the checkpoint of a DROP DATABASE. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
 };
 
 /**
- * Runs a script in the member's container, up to its first error, and resolves with its output. psql outlives an abort or a
- * timeout until its current statement ends. @throws StackError; `rejected` if psql reported an error
+ * Runs a script in the member's container, stopping at the first error, and returns its output. After an abort or
+ * timeout, psql runs on until its current statement ends. @throws StackError; `rejected` if psql reported an error
  */
 export async function runPsql(
   { engine, leader }: Server,

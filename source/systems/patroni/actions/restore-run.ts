@@ -12,9 +12,9 @@ import { freeBytes, reserveBytes, serverFacts } from './restore-server.ts';
 import { evictScript, finishScript, prepareScript, type RestorePlan, swapScript } from './restore-sql.ts';
 import { incompleteDatabases, incompleteMessage, restoreUndoStep } from './restore-undo.ts';
 
-/** psql reads nothing while it builds an index of a large table. */
+/** Generous, because psql reads no input while an index on a large table is being built. */
 const loadTimeoutMs = 3_600_000;
-/** The watchdog must not undo a long restore while it runs. */
+/** The watchdog must not undo a long restore that is still running. */
 const maxMs = 7 * 24 * 3_600_000;
 const spaceCheckMs = 1_000;
 const swapAttempts = 3;
@@ -30,8 +30,8 @@ type Restore = {
 };
 
 /**
- * Loads a dump into new databases and swaps them with the old ones in one transaction. In place, the swap comes first and the old
- * databases are dropped before the load. @throws StackError that says what failed and which data the server has now
+ * Loads a dump into new databases and swaps them with the old ones in one transaction. An in-place restore swaps first
+ * and drops the old databases before loading. @throws StackError with the cause and the state of the data
  */
 export async function restoreDump(restore: Restore): Promise<void> {
   const { keep, server, dump, inPlace, signal, say } = restore;
@@ -68,7 +68,7 @@ export async function restoreDump(restore: Restore): Promise<void> {
   await release();
 }
 
-/** Cleans up after a failure. Resolves with which data the server has, and whether the journal entry must stay. */
+/** Cleans up after a failure. `state` describes which data the server has; `left` means the journal entry must stay. */
 async function recover({ server, inPlace }: Restore, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
   const states = {
     loading: 'the old data is unchanged',
@@ -81,7 +81,7 @@ async function recover({ server, inPlace }: Restore, runId: string, stage: 'load
     const reached = await removeLeftovers(server, runId);
     const incomplete = inPlace ? await incompleteDatabases(server, runId) : [];
     if (incomplete.length > 0) return { state: incompleteMessage(incomplete), left: true };
-    // The answer to a commit may have been lost.
+    // The swap may have committed even though its response was lost.
     const known = stage !== 'swapping' || reached === null ? stage : reached === 'swapped' ? reached : 'loading';
     return { state: states[known], left: false };
   } catch (error) {
@@ -94,14 +94,14 @@ async function load({ server, dump, inPlace, signal, say }: Restore, { runId }: 
   const { run, staged } = restoreNames(runId);
   const editor = dumpEditor(new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)])));
   async function* edited(): AsyncGenerator<Buffer> {
-    yield Buffer.from('\\o /dev/null \\\\ '); // on the first line, to keep the line numbers
+    yield Buffer.from('\\o /dev/null \\\\ '); // no newline, so that psql's line numbers match the file
     for await (const chunk of chunksOf(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
   }
   say(inPlace ? 'loading the backup' : 'loading the backup beside the old data');
   const stop = new AbortController();
   const stopped = AbortSignal.any([signal, stop.signal]);
   void stopBeforeDiskIsFull(server, inPlace, stop);
-  // Under another name, an in-place load is not ended by `heal`, which could not give the old data back.
+  // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = inPlace ? {} : { applicationName: run, database: run };
   await runPsql(server, edited(), { ...session, signal: stopped, timeoutMs: loadTimeoutMs }).finally(() =>
     stop.abort(),
@@ -111,7 +111,7 @@ async function load({ server, dump, inPlace, signal, say }: Restore, { runId }: 
   }
 }
 
-/** The space that a dump needs is only estimated. In place there is no old data to return to, so the load goes on for longer. */
+/** Aborts the load when disk space runs low. An in-place load has no old data to fall back on, so its limit is lower. */
 async function stopBeforeDiskIsFull(server: Server, inPlace: boolean, stop: AbortController): Promise<void> {
   while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
     const free = await freeBytes(server);
@@ -122,12 +122,12 @@ async function stopBeforeDiskIsFull(server: Server, inPlace: boolean, stop: Abor
   }
 }
 
-/** Not interruptible: it is short, and its outcome should be known. */
+/** Cannot be interrupted, because the swap is short and its outcome must be known. */
 async function swap(server: Server, plan: RestorePlan): Promise<void> {
   const { run } = restoreNames(plan.runId);
   const session = { applicationName: run, database: run };
   const done = new AbortController();
-  // If this fails, the swap fails too, or had no session to end.
+  // Errors can be ignored: either the swap fails too, or there was no session to terminate.
   const evicting = runPsql(server, evictScript(plan), { ...session, signal: done.signal }).catch(() => {});
   try {
     for (let attempt = 1; ; attempt++) {
@@ -135,7 +135,7 @@ async function swap(server: Server, plan: RestorePlan): Promise<void> {
         await runPsql(server, swapScript(plan), session);
         return;
       } catch (error) {
-        // A session may take longer to end than the rename waits.
+        // Retry, because a session may take longer to exit than the rename waits.
         if (attempt === swapAttempts || toProblem(error).kind !== 'rejected') throw error;
       }
     }

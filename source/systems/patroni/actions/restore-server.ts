@@ -7,26 +7,26 @@ import { queryJson, type Server } from './restore-psql.ts';
 
 type InDatabase = { readonly name: string; readonly database: string };
 
-/** What is on the server that a dump goes into. */
+/** The state of the server that a dump is restored into. */
 export type ServerFacts = {
-  /** As Postgres counts, 150014. */
+  /** `server_version_num`, such as 150014. */
   readonly version: number;
-  /** The same on all members of a cluster. */
+  /** PostgreSQL's system identifier, which is the same on all members of a cluster. */
   readonly systemId: string;
   readonly databases: readonly string[];
-  /** For `postgres` and `template1`: the options of CREATE DATABASE that give their encoding, locale and tablespace. */
+  /** The CREATE DATABASE options that reproduce the encoding, locale and tablespace of `postgres` and `template1`. */
   readonly createOptions: Readonly<Record<string, string>>;
-  /** GRANT statements for the system functions in `postgres`, which Patroni gives its rewind user only at bootstrap. */
+  /** GRANT statements for system functions in `postgres`. Patroni grants them to its rewind user only at bootstrap. */
   readonly catalogGrants: readonly string[];
   readonly roles: readonly string[];
-  /** Those that replication and Patroni live by: left exactly as they are. */
+  /** The roles that replication and Patroni depend on. A restore never changes them. */
   readonly ownRoles: readonly string[];
   readonly tablespaces: readonly string[];
   readonly subscriptions: readonly InDatabase[];
   readonly logicalSlots: readonly InDatabase[];
   readonly preparedTransactions: readonly InDatabase[];
   readonly maxWalBytes: number;
-  /** The size of what interrupted restores have left, which the next one removes first. */
+  /** Size of the databases left behind by interrupted restores. The next restore removes them first. */
   readonly leftoverBytes: number;
 };
 
@@ -68,12 +68,12 @@ export async function serverFacts(server: Server, signal?: AbortSignal): Promise
 }
 
 const megabyte = 1024 * 1024;
-/** A restore stops at this much free space: PostgreSQL shuts down when it cannot write a WAL segment of 16 MB. */
+/** A restore stops when free space falls below this, because PostgreSQL shuts down if it cannot write a 16 MB WAL segment. */
 export const reserveBytes = 64 * megabyte;
 
 /**
- * An estimate of the space that a second copy takes. A row costs 28 bytes of header and about as much again in an index, an
- * empty database takes 8 MB, and all of it passes through the WAL.
+ * Estimates the disk space needed for a second copy of the data. A row has a 28-byte header and needs about as much
+ * again in an index, an empty database takes 8 MB, and all data also passes through the WAL.
  */
 export function requiredBytes(dump: DumpFacts, { maxWalBytes }: Pick<ServerFacts, 'maxWalBytes'>): number {
   const data = 1.5 * dump.bytes + 64 * dump.rows + 8 * megabyte * (dump.databases.length + 1);
@@ -82,11 +82,11 @@ export function requiredBytes(dump: DumpFacts, { maxWalBytes }: Pick<ServerFacts
 
 const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_directory') && df -Pk "$folder/base"`;
 
-/** Free space on the member's data volume; null if the member does not tell. */
+/** Returns the free space on the member's data volume, or null if it cannot be determined. */
 export async function freeBytes({ engine, leader }: Server): Promise<number | null> {
   const output = await besideLeader({ engine }, leader, freeSpaceScript, [])
     .then(({ stdio }) => text(addAbortSignal(AbortSignal.timeout(5_000), stdio.end())))
-    .catch(() => ''); // a stopped or paused container
+    .catch(() => ''); // the container is stopped or paused
   const kilobytes = /\s(\d+)\s+\d+%\s/.exec(output)?.[1];
   return kilobytes === undefined ? null : Number(kilobytes) * 1024;
 }

@@ -1,4 +1,4 @@
-/** The scripts of a restore, other than the dump itself. They are built as latin1, like the dump's lines, and returned as bytes. */
+/** Input for the SQL scripts around the dump. They are built as latin1, like the dump's lines, and returned as bytes. */
 import type { DumpDatabase, DumpFacts } from './dump-facts.ts';
 import { namesIn, quoteName, quoteText } from './dump-statements.ts';
 import { asDumpText } from './restore-edit.ts';
@@ -9,7 +9,7 @@ export type RestorePlan = {
   readonly runId: string;
   readonly dump: Pick<DumpFacts, 'databases' | 'globals'>;
   readonly server: Pick<ServerFacts, 'createOptions' | 'catalogGrants' | 'roles' | 'ownRoles' | 'tablespaces'>;
-  /** Swap empty databases in and fill them afterwards. */
+  /** Whether to swap in empty databases first and load them afterwards. */
   readonly inPlace: boolean;
 };
 
@@ -18,9 +18,9 @@ const name = (text: string): string => asDumpText(quoteName(text));
 const literal = (text: string): string => asDumpText(quoteText(text));
 
 /**
- * Splits the statements about roles and tablespaces. New ones are needed `early`, as owners of the data. Changes to existing ones
- * wait for the swap. Existing roles keep their passwords, and those of replication keep everything, because the members log in
- * with what their configuration says.
+ * Splits the role and tablespace statements. New objects are created `early`, because the data depends on them. Changes
+ * to existing ones run `late`, in the swap. Existing roles keep their passwords and replication roles stay entirely
+ * unchanged, because the members log in with the credentials in their configuration.
  */
 function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; late: string[] } {
   const [early, late]: [string[], string[]] = [[], []];
@@ -42,7 +42,7 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
   return { early, late };
 }
 
-/** Creates the new roles and an empty database for each one in the dump. Only superusers can connect to those. */
+/** Creates the new roles and an empty database for each one in the dump. Only superusers can connect to these databases. */
 export function prepareScript(plan: RestorePlan): Buffer {
   const { staged } = restoreNames(plan.runId);
   const create = (database: DumpDatabase, index: number): string => {
@@ -53,19 +53,19 @@ export function prepareScript(plan: RestorePlan): Buffer {
   const postgres = plan.dump.databases.findIndex((database) => database.name === 'postgres');
   const grants = postgres < 0 ? [] : [`\\connect ${staged(postgres)}`, ...plan.server.catalogGrants.map(asDumpText)];
   const { early, late } = splitGlobals(plan);
-  // The rehearsal finds an error in the late statements before the load, not after it.
+  // Dry-run the late statements, so that an error in them shows up before the load.
   return script([...early, 'BEGIN;', ...late, 'ROLLBACK;', ...plan.dump.databases.map(create), ...grants]);
 }
 
 /**
- * One transaction that gives every new database its real name and changes the existing roles: ALTER DATABASE … RENAME is
- * transactional. It locks the database against new connections, then waits 5 s for existing ones to end (dbcommands.c,
- * RenameDatabase); `evictScript` ends them.
+ * Builds one transaction that gives every new database its real name and changes the existing roles. ALTER DATABASE …
+ * RENAME is transactional. It blocks new connections, then waits 5 s for existing ones to end (dbcommands.c,
+ * RenameDatabase); `evictScript` terminates them.
  */
 export function swapScript(plan: RestorePlan): Buffer {
   const { run, staged, replaced } = restoreNames(plan.runId);
   const swap = (database: DumpDatabase, index: number): readonly string[] => [
-    // Asked here, since it may have been created or dropped while the dump was loaded.
+    // Check again, because the database may have been created or dropped during the load.
     `SELECT EXISTS (SELECT FROM pg_database WHERE datname = ${literal(database.name)}) AS found \\gset`,
     '\\if :found',
     `ALTER DATABASE ${name(database.name)} RENAME TO ${replaced(index)};`,
@@ -82,14 +82,14 @@ export function swapScript(plan: RestorePlan): Buffer {
     "SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '3s';",
     `DROP ROLE ${run};`,
     ...splitGlobals(plan).late,
-    // Patroni's own database is locked last.
+    // Lock `postgres` last, because Patroni connects to it.
     ...swaps.filter(({ database }) => database.name !== 'postgres').flatMap(({ lines }) => lines),
     ...swaps.filter(({ database }) => database.name === 'postgres').flatMap(({ lines }) => lines),
     'COMMIT;',
   ]);
 }
 
-/** Runs beside the swap until that has committed, and ends the sessions in each database that the swap has locked. */
+/** Runs concurrently with the swap until it commits, and terminates the sessions in each database that the swap has locked. */
 export function evictScript({ runId }: RestorePlan): string {
   return `SET default_transaction_isolation = 'read committed';
 DO $$ BEGIN
@@ -119,8 +119,8 @@ const opening = (database: DumpDatabase): readonly string[] =>
   [' CONNECTION LIMIT = -1;', ...database.opening].map((rest) => `ALTER DATABASE ${name(database.name)}${rest}`);
 
 /**
- * A dump has no properties of `postgres` and `template1`, so they keep their owner, privileges, limit, comment and settings. The
- * settings are moved in the catalog, because their stored form cannot be turned back into SET without knowing each one's type.
+ * A dump omits the properties of `postgres` and `template1`, so their owner, privileges, limit, comment and settings
+ * are copied. Settings are moved in the catalog, because converting them back to SET would require each one's type.
  */
 const copyProperties = (from: string, to: string): string => `DO $$
 DECLARE old pg_database; new pg_database; item record;

@@ -7,7 +7,7 @@ import { removeLeftovers } from './restore-cleanup.ts';
 import { incompleteSetting } from './restore-names.ts';
 import { queryJson, type Server } from './restore-psql.ts';
 
-/** `systemId` finds the cluster again, whichever member leads by then. */
+/** `systemId` identifies the cluster later, even if the leader has changed. */
 export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => ({
   op: 'system',
   system: 'patroni',
@@ -16,7 +16,7 @@ export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => 
   data: { runId, systemId },
 });
 
-/** The databases that an in-place restore has emptied and not filled. @throws StackError */
+/** Lists the databases that an in-place restore has emptied but not finished loading. @throws StackError */
 export const incompleteDatabases = (server: Server, runId: string): Promise<readonly string[]> =>
   queryJson(
     server,
@@ -31,7 +31,7 @@ export const incompleteMessage = (databases: readonly string[]): string =>
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
   from pg_control_system()`;
 
-/** Removes what an interrupted restore has left. After an in-place restore it fails until the databases are restored. */
+/** Removes the leftovers of an interrupted restore. After an in-place restore, it fails until the databases are restored. */
 export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
   const runId = String(data.runId);
   if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition', 'the journal entry of the restore is damaged');
@@ -51,7 +51,7 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
   const [primary, second] = cluster.filter(({ isPrimary }) => isPrimary);
   if (primary === undefined || second !== undefined) {
     const failed = answers.find((answer) => answer.status === 'rejected');
-    if (failed === undefined && cluster.length === 0) return null; // the cluster was initialised anew
+    if (failed === undefined && cluster.length === 0) return null; // the cluster was reinitialised
     const why = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
     throw new StackError('unreachable', `PostgreSQL has no single primary${why}; run heal again when it has one`);
   }

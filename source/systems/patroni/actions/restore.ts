@@ -14,19 +14,19 @@ import { restoreArgv } from './restore-psql.ts';
 import { restoreDump } from './restore-run.ts';
 import { freeBytes, requiredBytes, type ServerFacts, serverFacts } from './restore-server.ts';
 
-/** Names for a message: those of the first list that are not in the second. */
+/** Returns the names that are not in `others`, except `template1`, sanitised for display. */
 const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
   names.filter((name) => !others.includes(name) && name !== 'template1').map(plain);
 
 const databasesOf = (dump: CheckedDump): readonly string[] => dump.databases.map(({ name }) => name);
 
-/** `sub1 in shop`, for those in a database that the dump replaces. */
+/** Lists the objects in databases that the dump replaces, formatted like `sub1 in shop`. */
 const affected = (objects: ServerFacts['subscriptions'], dump: CheckedDump): readonly string[] =>
   objects
     .filter(({ database }) => databasesOf(dump).includes(database))
     .map(({ name, database }) => plain(`${name} in ${database}`));
 
-/** Reads the file and the server; `obstacle` says why the file cannot be restored there. @throws StackError */
+/** Checks the dump against the leader. `obstacle` is why it cannot be restored there, or null. @throws StackError */
 async function examine(means: ActionMeans, dump: CheckedDump, signal?: AbortSignal) {
   const server = { engine: means.engine, leader: await postgresLeader(means) };
   const facts = await serverFacts(server, signal);
@@ -36,11 +36,11 @@ async function examine(means: ActionMeans, dump: CheckedDump, signal?: AbortSign
   return { server, facts, obstacle };
 }
 
-/** Why the dump cannot be loaded beside the old data; null: it can. Free space is left out, since a preview must be repeatable. */
+/** Returns why the restore must run in place, or null. The text omits the free space, because a preview must be stable. */
 async function whyInPlace(means: ActionMeans, dump: CheckedDump, facts: ServerFacts): Promise<string | null> {
   if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
   const required = requiredBytes(dump, facts);
-  // Replicas hold both copies too.
+  // Replicas also need room for both copies.
   const members = postgresMembers(await means.access(), await means.containers());
   const free = await Promise.all(members.map((leader) => freeBytes({ engine: means.engine, leader })));
   const full = members.filter((_, index) => (free[index] ?? required) + facts.leftoverBytes < required);

@@ -3,10 +3,10 @@ import { duration } from '../../../base/format.ts';
 import { type Fields, fieldsOf, isFields } from '../../kit/fields.ts';
 import type { DiffLine } from '../../kit/types.ts';
 
-/** A setting of Patroni's configuration in etcd, and what it is to be; null: taken out, so that its default holds. */
+/** A change to Patroni's dynamic configuration in etcd. A null value removes the setting, so that its default applies. */
 export type Setting = { readonly path: readonly string[]; readonly value: string | number | boolean | null };
 
-/** Patroni's own settings (patroni docs/dynamic_configuration.rst); everything else is a parameter of PostgreSQL. */
+/** Patroni's own settings (patroni docs/dynamic_configuration.rst). Any other name is a PostgreSQL parameter. */
 const patroniOwn: ReadonlySet<string> = new Set([
   ...['loop_wait', 'ttl', 'retry_timeout', 'maximum_lag_on_failover', 'maximum_lag_on_syncnode', 'check_timeline'],
   ...['max_timelines_history', 'primary_start_timeout', 'primary_stop_timeout', 'master_start_timeout'],
@@ -14,13 +14,13 @@ const patroniOwn: ReadonlySet<string> = new Set([
   ...['member_slots_ttl'],
 ]);
 
-/** What Patroni takes from elsewhere and ignores here, and what it sets by itself (postgresql_configuration.rst). */
+/** Parameters that Patroni ignores in the dynamic configuration or sets itself (postgresql_configuration.rst). */
 const notHere: ReadonlySet<string> = new Set([
   ...['listen_addresses', 'port', 'cluster_name', 'hot_standby', 'data_directory', 'primary_conninfo'],
   ...['primary_slot_name', 'synchronous_standby_names', 'recovery_target_timeline', 'external_pid_file'],
 ]);
 
-/** Reads `name = value`, `postgresql.use_slots = off`, `name =`. @throws StackError `usage` */
+/** Parses input such as `name = value`, `postgresql.use_slots = off` or `name =`. @throws StackError `usage` */
 export function parseSetting(text: string): Setting {
   const match = /^\s*([A-Za-z_][\w.]*)\s*=\s*(.*?)\s*$/.exec(text);
   if (match === null) throw new StackError('usage', 'write it as: max_connections = 60 (nothing after = takes it out)');
@@ -38,10 +38,10 @@ function pathOf(name: string): readonly string[] {
   if (parameter !== undefined) return ['postgresql', 'parameters', parameter];
   if (patroniOwn.has(name)) return [name];
   if (/^(postgresql|standby_cluster|slots)\./.test(name)) return name.split('.');
-  return ['postgresql', 'parameters', name]; // those of extensions have dots as well
+  return ['postgresql', 'parameters', name]; // extension parameters also contain dots
 }
 
-/** YAML would make a boolean of `on`, which PostgreSQL wants as a word; Patroni's own settings are booleans. */
+/** Converts `on` and `off` to booleans only for Patroni's own settings; PostgreSQL expects them as strings. */
 function readValue(text: string, own: boolean): Setting['value'] {
   if (text === '') return null;
   const quoted = /^"(.*)"$|^'(.*)'$/.exec(text);
@@ -52,15 +52,15 @@ function readValue(text: string, own: boolean): Setting['value'] {
   return text;
 }
 
-/** The parameter of PostgreSQL that it is; null: it is Patroni's. */
+/** Returns the name of the PostgreSQL parameter, or null for a Patroni setting. */
 export const parameterOf = ({ path }: Setting): string | null =>
   path[0] === 'postgresql' && path[1] === 'parameters' ? (path[2] ?? null) : null;
 
-/** The body of PATCH /config: null takes a key out (patroni docs/rest_api.rst). */
+/** Builds the body of PATCH /config, in which null removes a key (patroni docs/rest_api.rst). */
 export const patchOf = ({ path, value }: Setting): object =>
   path.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value) as object;
 
-/** A value as it may be told where it is kept: a text may be a secret, as in a command; numbers, sizes and switches are none. */
+/** Redacts a value before it is stored. Free text may contain a secret; numbers, sizes and on/off are left as they are. */
 export const keptOf = <Value>(value: Value): Value | '…' =>
   typeof value !== 'string' || /^(-?[\d.]+ ?[A-Za-z]{0,3}|on|off)$/.test(value) ? value : '…';
 
@@ -68,7 +68,7 @@ export function currentOf(config: Fields, { path }: Setting): unknown {
   return path.reduce<unknown>((at, key) => (isFields(at) ? fieldsOf(at)[key] : undefined), config);
 }
 
-/** The lines of the configuration that change, with what they stand under; empty: nothing changes. */
+/** Returns a diff of the changed setting under its parent keys, or an empty array if nothing changes. */
 export function diffOf(config: Fields, setting: Setting): readonly DiffLine[] {
   const { path, value } = setting;
   const before = currentOf(config, setting);
@@ -89,11 +89,11 @@ const written = (value: unknown): string =>
     ? value
     : JSON.stringify(value);
 
-/** Patroni's defaults, s (dynamic_configuration.rst). */
+/** Patroni's defaults, in seconds (dynamic_configuration.rst). */
 const usual = { ttl: 30, loop_wait: 10, retry_timeout: 10 } as const;
 const least = { ttl: 20, loop_wait: 1, retry_timeout: 3 } as const;
 
-/** What speaks against the timings as they would be, sentences: a lease must outlive a round and both its retries. */
+/** Returns warnings about the resulting timings. The leader's lease (ttl) must outlast one HA cycle and two retries. */
 export function timingWarnings(config: Fields, setting: Setting): readonly string[] {
   const [key] = setting.path;
   if (setting.path.length !== 1 || key === undefined || !(key in usual)) return [];

@@ -9,21 +9,21 @@ import { namedIn, parseCluster, parsePatroni } from '../ask/probe.ts';
 import { isSync } from '../rows.ts';
 import { withPatroni } from './rest.ts';
 
-/** Patroni itself watches for up to 2 × max(10, loop_wait) s before it answers (patroni/api.py, poll_failover_result). */
+/** Patroni waits up to 2 × max(10, loop_wait) s for the result before it responds (patroni/api.py, poll_failover_result). */
 const patienceMs = 30_000;
 const lookDeadlineMs = 1_500;
-/** After "status unknown" it may still come about. */
+/** How long to keep checking after Patroni responds "status unknown", because the switchover may still complete. */
 const lateMs = 10_000;
 
 type Ask = {
   readonly access: readonly Access[];
-  /** Member's name; null: the sync standby, or where replication is asynchronous, whom Patroni chooses. */
+  /** The candidate's member name. null selects the sync standby or, with asynchronous replication, lets Patroni choose. */
   readonly candidate: string | null;
 };
 
 /**
- * Has Patroni hand leadership over, and resolves with its own sentence once it has. With synchronous mode only the sync
- * standby is accepted. @throws StackError with Patroni's words: `rejected`, `unauthorized`, `timeout`
+ * Requests a switchover and resolves with Patroni's message when it is done. In synchronous mode Patroni accepts only
+ * the sync standby. @throws StackError `rejected`, `unauthorized` or `timeout`, with Patroni's message
  */
 export async function switchOverPatroni({ access, leader, candidate }: Ask & { leader: string }): Promise<string> {
   const nodes = await look(access);
@@ -33,8 +33,8 @@ export async function switchOverPatroni({ access, leader, candidate }: Ask & { l
 }
 
 /**
- * The same, asked once more where Patroni began and gave up: its leader first asks the candidate how it is, and one that
- * answers too late is not switched over to (patroni/ha.py, is_failover_possible).
+ * Requests a switchover and retries once if Patroni abandons it. That happens when the candidate responds too late to
+ * the leader's status check (patroni/ha.py, is_failover_possible).
  */
 export async function insistOnSwitchover(
   ask: Ask & { readonly leader: string },
@@ -50,8 +50,8 @@ export async function insistOnSwitchover(
 }
 
 /**
- * Has Patroni promote this member, also where nobody leads; refused while a healthy leader could switch over, unless
- * the candidate is as good. @throws StackError as above
+ * Asks Patroni to promote the candidate, even if there is no leader. While a healthy leader could switch over instead,
+ * Patroni refuses unless the candidate is equally suitable. @throws StackError like `switchOverPatroni`
  */
 export async function failOverPatroni({ access, candidate }: Ask & { candidate: string }): Promise<string> {
   const nodes = await look(access);
@@ -61,7 +61,7 @@ export async function failOverPatroni({ access, candidate }: Ask & { candidate: 
 
 type Node = { readonly access: Access; readonly claim: PatroniClaim | null };
 
-/** What each member says of itself, and the cluster as it sees it; null where it does not answer. */
+/** Fetches each member's status and its view of the cluster. `claim` is null for a member that does not answer. */
 function look(access: readonly Access[]): Promise<readonly Node[]> {
   const members = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
   return Promise.all(
@@ -80,7 +80,7 @@ function look(access: readonly Access[]): Promise<readonly Node[]> {
 const isLeader = ({ role }: PatroniClaim): boolean =>
   role === 'primary' || role === 'master' || role === 'standby_leader';
 
-/** Patroni's own name for a member, which it may have been given apart from its container's. */
+/** Returns Patroni's name for a member, which may differ from the container's name. */
 function ownName(nodes: readonly Node[], name: string): string {
   const node = nodes.find(({ access }) => access.member.name === name);
   if (node?.claim?.name) return node.claim.name;
@@ -94,7 +94,7 @@ function syncStandby(nodes: readonly Node[]): string | null {
   return rows.find(({ role }) => isSync(role))?.name ?? null;
 }
 
-/** To the leader's REST, else to another's that answered a moment ago; sent once. */
+/** Sends the request once: to the leader if it has just answered, and otherwise to another member that has. */
 async function send(nodes: readonly Node[], leader: string, path: string, body: object): Promise<string> {
   const answering = nodes.filter(({ claim }) => claim !== null);
   const node = answering.find(({ access }) => access.member.name === leader) ?? answering[0];
@@ -110,14 +110,14 @@ async function send(nodes: readonly Node[], leader: string, path: string, body: 
   );
   if (status === 200) return text.trim();
   if (status === 503 && /unknown/.test(text) && (await changed(node.access, before))) return text.trim();
-  const words = text.startsWith('<') ? '' : `, ${text}`; // Python's own page, for what is not even a request
+  const words = text.startsWith('<') ? '' : `, ${text}`; // omit Python's HTML error page for malformed requests
   throw failure('rejected', subject, undefined, `HTTP ${status}${words}`);
 }
 
 const leaderIn = (nodes: readonly Node[]): string | null =>
   nodes.find(({ claim }) => claim !== null && isLeader(claim))?.claim?.name ?? null;
 
-/** Whether somebody else leads before the time is over, as the cluster is seen by the one that was asked. */
+/** Polls the member's view of the cluster. Returns true if a new leader appears before the timeout. */
 async function changed(access: Access, before: string | null): Promise<boolean> {
   const deadline = performance.now() + lateMs;
   while (performance.now() < deadline) {

@@ -6,26 +6,26 @@ import { namedIn, parseCluster, parsePatroni } from '../ask/probe.ts';
 import { isSync } from '../rows.ts';
 import { changePatroni, patroniWay, patroniWays, readPatroni } from './rest.ts';
 
-/** How many standbys must confirm a commit, of those that stream; 1 where it is not set (replication_modes.rst). */
+/** The setting for how many streaming standbys must confirm a commit. Defaults to 1 (replication_modes.rst). */
 export const syncNodeCount = 'synchronous_node_count';
 
 const changeDeadlineMs = 5_000;
-/** Two of Patroni's rounds: Postgres is told first, and `/sync` once it waits for that standby. */
+/** Allows for two HA cycles: Patroni first reconfigures Postgres, then updates `/sync` once commits wait for the standby. */
 const syncDeadlineMs = 30_000;
 
-/** What is set of it: how many confirm a commit, and whether commits wait even where there is nobody. @throws StackError when nobody tells */
+/** Reads `synchronous_node_count` and `synchronous_mode_strict`. @throws StackError if no member answers */
 export async function readSyncSettings(access: readonly Access[]): Promise<Fields> {
   const config = await fromAnybody(access, (way) => readPatroni(way, '/config'));
   return { [syncNodeCount]: config[syncNodeCount], synchronous_mode_strict: config.synchronous_mode_strict };
 }
 
-/** As it is set; null: it is not. @throws StackError when nobody tells */
+/** Returns null if the setting is not set. @throws StackError if no member answers */
 export async function readSyncNodeCount(access: readonly Access[]): Promise<number | null> {
   const count = (await readSyncSettings(access))[syncNodeCount];
   return typeof count === 'number' ? count : null;
 }
 
-/** null takes the setting out. Sent to who leads, who then acts on it at once. @throws StackError */
+/** A null count removes the setting. Tries the leader first, because it then applies the change at once. @throws StackError */
 export async function setSyncNodeCount(
   access: readonly Access[],
   leader: string | null,
@@ -44,7 +44,7 @@ export async function setSyncNodeCount(
   }
 }
 
-/** Resolves once commits wait for this member, so that it may be switched over to. @throws StackError `timeout` */
+/** Waits until the candidate is a sync standby and can therefore be switched over to. @throws StackError `timeout` */
 export async function awaitSync(
   access: readonly Access[],
   { leader, candidate }: { readonly leader: string; readonly candidate: string },
@@ -62,7 +62,7 @@ export async function awaitSync(
   await until(confirms, { everyMs: 200, deadlineMs: syncDeadlineMs, what: `commits wait for ${candidate}` });
 }
 
-/** The first answer there is. Somebody else may have changed the configuration in that moment (409): then once more. */
+/** Returns the first successful response. Tries each member twice, because a concurrent change causes HTTP 409. */
 async function fromAnybody<T>(
   access: readonly Access[],
   ask: (way: Access) => Promise<T>,

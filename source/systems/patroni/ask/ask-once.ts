@@ -6,7 +6,7 @@ import { failure, socketFailure } from '../../kit/failures.ts';
 
 const deadlineMs = 3_000;
 
-/** One statement to one Postgres, over a connection of its own. @throws StackError */
+/** Runs one statement on a member's Postgres over a new connection, then closes it. @throws StackError */
 export async function askPostgresOnce(
   { member, postgres }: Access,
   text: string,

@@ -4,25 +4,25 @@ import { fromKey } from '../../etcd/ask/gateway.ts';
 import { openPatroniKeys } from './watch-leader-key.ts';
 
 const findEveryMs = 5_000;
-/** So long a watch has to stand before it is called one again; what was compacted away is told by then. */
+/** How long a watch must stay open before it is reported as restored. By then etcd has reported any compaction. */
 const settleMs = 500;
-/** How often it is asked whether the watches have told everything: one that died silently is found out so. */
+/** How often to check that the watches have missed no change. This detects a watch that died silently. */
 const verifyEveryMs = 60_000;
 const verifyAgainMs = 3_000;
 
 /**
- * Leader, sync, failover, config and history; not `members/` and `status`, which change with every byte that Postgres writes
- * (patroni/dcs/__init__.py).
+ * Covers the leader, sync, failover, config and history keys. Excludes `members/` and `status`, which change with every
+ * write to Postgres (patroni/dcs/__init__.py).
  */
 const ranges = (prefix: string) => [fromKey(`${prefix}config`, `${prefix}members/`), fromKey(`${prefix}sync`)];
 
-/** Watches Patroni's keys for as long as it is not closed, at whatever etcd members `follow` names. `onTrouble`: a watch died. */
+/** Watches Patroni's keys on the etcd members passed to `follow`, until closed. Calls `onTrouble` when a watch dies. */
 export function keepPatroniKeys(tell: (push: Push) => void, onTrouble: () => void) {
   const standing = new Set<string>();
-  /** The first to stand again after none did: it speaks for all. */
+  /** The first member whose watch reopened after all were down. Its recovery is reported on behalf of all. */
   let first: string | null = null;
   const settling = new Map<string, NodeJS.Timeout>();
-  /** Since when they are not watched where they had been, monotonic ms. */
+  /** For each member whose watch broke, the time when it did, in monotonic ms. */
   const broken = new Map<string, number>();
   let gap: string | null = null;
   let timer: NodeJS.Timeout | null = null;
@@ -36,7 +36,7 @@ export function keepPatroniKeys(tell: (push: Push) => void, onTrouble: () => voi
 
   async function settled(member: string): Promise<void> {
     settling.delete(member);
-    await keys.isBehind(); // it may stand at another etcd than before, which starts everything over
+    await keys.isBehind(); // detects a replaced etcd cluster, which resets all state
     const since = broken.get(member);
     const missed = gap ?? 'nothing was missed';
     const level = gap === null ? 'info' : 'warning';
@@ -46,7 +46,7 @@ export function keepPatroniKeys(tell: (push: Push) => void, onTrouble: () => voi
     const again = "Patroni's keys are watched again";
     if (member === first) {
       first = null;
-      // One line for all: where nobody watched, that they each do again adds nothing.
+      // After a total outage, report one recovery instead of one per member.
       broken.clear();
       say(level, `${again}, after ${seconds(performance.now() - since)}; ${missed}`);
     } else if (first === null) say(level, `${member}: ${again}; ${missed}`, member);
@@ -89,12 +89,12 @@ export function keepPatroniKeys(tell: (push: Push) => void, onTrouble: () => voi
     timer?.unref();
   }
 
-  /** Finds the keys where they are not known, and opens the watches anew that are behind twice in a row. */
+  /** Locates the keys if necessary, and reopens the watches if they are behind in two consecutive checks. */
   async function tend(wasBehind: boolean): Promise<void> {
     try {
       await keys.find();
     } catch {
-      return next(findEveryMs); // the monitor shows who does not answer
+      return next(findEveryMs); // the monitor already reports unresponsive members
     }
     const isBehind = (await keys.isBehind()) === true;
     if (!keys.known()) return next(0);

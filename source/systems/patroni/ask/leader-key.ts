@@ -5,15 +5,15 @@ import { base64, type EtcdGateway, fromBase64, openEtcdGateway, withPrefix } fro
 import { type Fields, fieldsOf, listOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 
-/** Where Patroni keeps who leads (patroni/dcs/__init__.py), and what stands there. */
+/** The location and contents of Patroni's leader key in etcd (patroni/dcs/__init__.py). */
 export type LeaderKey = {
-  /** `/service/paws/`: before `leader`, `sync`, `failover`, `history`. */
+  /** The prefix of the `leader`, `sync`, `failover` and `history` keys, such as `/service/paws/`. */
   readonly prefix: string;
-  /** Patroni's name of the leader; null: nobody holds the key. */
+  /** Patroni's name for the leader; null if no member holds the key. */
   readonly leader: string | null;
-  /** Decimal id of the lease behind it; null: none. */
+  /** Decimal id of the key's lease; null if it has none. */
   readonly lease: string | null;
-  /** Revision of the store at which this was so, and whose it is: another cluster's revisions begin anew. */
+  /** The etcd revision at which the key was read, and the cluster id. Revisions are only comparable within a cluster. */
   readonly revision: string;
   readonly cluster: string;
 };
@@ -22,8 +22,8 @@ const gatewaysOf = (access: readonly Access[]): readonly EtcdGateway[] =>
   access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null).map(openEtcdGateway);
 
 /**
- * What is left of the lease behind Patroni's leader key, in ms; null when nobody within 500 ms could tell. etcd counts
- * whole seconds, cut off: up to 1000 ms more may be left.
+ * Returns the time left on the leader key's lease in ms, or null if no etcd member reports it within 500 ms. etcd
+ * rounds down to whole seconds, so up to 1000 ms more may be left.
  */
 export async function leaseLeft(access: readonly Access[]): Promise<number | null> {
   const gateways = gatewaysOf(access);
@@ -40,7 +40,7 @@ export async function leaseLeft(access: readonly Access[]): Promise<number | nul
         if (lease === null) throw new StackError('rejected', `${gateway.subject} knows no lease of a leader`);
         const answer = await gateway.call('/v3/lease/timetolive', { ID: lease }, patience);
         const seconds = numberOrNull(answer.TTL);
-        // Zero is left out of JSON, and an expired lease is -1.
+        // etcd omits a zero TTL from the JSON, and reports -1 for an expired lease.
         if (seconds !== null && seconds < 0) throw new StackError('rejected', `${gateway.subject}: the lease is over`);
         return 1_000 * (seconds ?? 0);
       }),
@@ -53,7 +53,7 @@ export async function leaseLeft(access: readonly Access[]): Promise<number | nul
   }
 }
 
-/** The scope that Patroni's members are of. @throws StackError when none says within the deadline */
+/** Fetches Patroni's scope (cluster name) from any member. @throws StackError if none reports it within the timeout */
 export async function scopeOf(access: readonly Access[], deadlineMs: number): Promise<string> {
   const members = access.filter(({ member }) => member.system === 'patroni');
   const asked = members.map(async ({ endpoint, tls, member }) => {
@@ -73,7 +73,7 @@ export async function scopeOf(access: readonly Access[], deadlineMs: number): Pr
   });
 }
 
-/** Reads it where Patroni puts it by default, else where the rest of the cluster's keys are. @throws StackError */
+/** Reads the leader key under Patroni's default prefix, and searches for the prefix if it is not there. @throws StackError */
 export async function readLeaderKey(gateway: EtcdGateway, scope: string, deadlineMs: number): Promise<LeaderKey> {
   const read = (at: string) => gateway.call('/v3/kv/range', { key: base64(`${at}leader`) }, deadlineMs);
   let prefix = `/service/${scope}/`;
@@ -93,12 +93,12 @@ export async function readLeaderKey(gateway: EtcdGateway, scope: string, deadlin
   };
 }
 
-/** Of the etcd cluster that answered, decimal. */
+/** Returns the decimal id of the etcd cluster that sent the response. */
 export const clusterOf = (answer: Fields): string => textOf(fieldsOf(answer.header).cluster_id);
 
 /**
- * Looks through all keys for `/scope/initialize`, which is there also while nobody leads; page by page, since an etcd may
- * be shared with others who keep a great many. `deadlineMs` is each page's.
+ * Scans all keys for `/scope/initialize`, which exists even while there is no leader. The scan is paginated, because a
+ * shared etcd may hold very many keys. `deadlineMs` applies to each page.
  */
 async function findPrefix(gateway: EtcdGateway, scope: string, deadlineMs: number): Promise<string> {
   const range = { ...withPrefix('/'), keys_only: true, limit: '1000' };

@@ -4,20 +4,20 @@ import { fieldsOf, listOf, textOf } from '../../kit/fields.ts';
 
 const deadlineMs = 500;
 
-/** A member as its key in etcd has it (patroni/ha.py, touch_member): `http://db1:8008/patroni`, `postgres://db1:5432/postgres`. */
+/** A member's key in etcd (patroni/ha.py, touch_member). URLs: `http://db1:8008/patroni`, `postgres://db1:5432/postgres`. */
 export type MemberKey = {
   readonly scope: string;
-  /** Of Citus; null: it has none. */
+  /** The Citus group; null without Citus. */
   readonly group: string | null;
   readonly name: string;
   readonly api: URL;
   readonly postgres: URL | null;
 };
 
-/** As this etcd has them, which takes no quorum. */
+/** A serializable read is served locally and needs no quorum. */
 const range = { ...withPrefix('/service/'), serializable: true };
 
-/** The members of all Patroni clusters that are kept there by default; none where no etcd says. */
+/** Reads the members of all Patroni clusters under the default namespace. Returns an empty array if no etcd answers. */
 export async function readMemberKeys(access: readonly Access[]): Promise<readonly MemberKey[]> {
   const ways = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
   const asked = ways.map(async (way) => {
@@ -44,7 +44,7 @@ function parseMember(text: string): readonly Pick<MemberKey, 'api' | 'postgres'>
   try {
     told = JSON.parse(text);
   } catch {
-    return []; // another's key that is called the same
+    return []; // another application's key that matches the pattern
   }
   const { api_url, conn_url } = fieldsOf(told);
   const api = URL.parse(textOf(api_url));

@@ -4,14 +4,14 @@ import { byName, type Member } from '../../../base/topology.ts';
 import { fromBase64 } from '../../etcd/ask/gateway.ts';
 import { type Fields, fieldsOf, isFields, listOf, textOf, timeOrNull } from '../../kit/fields.ts';
 
-/** By whom a change was told and when, monotonic ms; `lateSince`: it happened some time after that moment. */
+/** Which etcd member reported a change and when (monotonic ms). If delivered late, the change happened after `lateSince`. */
 export type Heard = { readonly at: number; readonly from: string; readonly lateSince?: number };
 
 type Event = NonNullable<Push['event']>;
 
 /**
- * Turns the changes of Patroni's keys, each handed over once and in their order, into what they mean (patroni/dcs/__init__.py).
- * `members` is asked for each time, since they come and go.
+ * Translates changes of Patroni's keys into events (patroni/dcs/__init__.py). Each change must be passed once, in
+ * order. `members` is called each time, because the membership can change.
  */
 export function patroniReader(
   { prefix, leader }: { readonly prefix: string; readonly leader: string | null },
@@ -82,10 +82,10 @@ export function patroniReader(
 
   function asked(value: string, heard: Heard): void {
     const { leader: from, member: to } = fieldsOf(jsonOf(value));
-    if (textOf(from) === '' && textOf(to) === '') return; // taken back
+    if (textOf(from) === '' && textOf(to) === '') return; // the request was withdrawn
     const whom = textOf(to) === '' ? 'any member' : nameOf(textOf(to));
     const text = `asked for a new leader: ${whom}${textOf(from) === '' ? '' : ` instead of ${nameOf(textOf(from))}`}`;
-    // The key does not say who asked.
+    // The key does not record who requested the failover.
     say('note', text, heard, { by: null, mark: 'cause' });
   }
 
@@ -114,7 +114,7 @@ export function patroniReader(
       say('note', text, heard, { level, fact: { topic: 'patroni.paused', value: is ? 'yes' : 'no' } });
     }
     const changed = differing(before, config).filter((name) => name !== 'pause');
-    // Names only: a setting may hold what nobody should read.
+    // Report only the names, because values may contain secrets.
     if (before !== null && changed.length > 0) {
       say('note', `configuration changed: ${changed.join(', ')}`, heard, { by: null });
     }
@@ -129,7 +129,7 @@ export function patroniReader(
   };
 
   return {
-    /** One event of etcd's. */
+    /** Processes one etcd watch event. */
     read(event: Fields, heard: Heard): void {
       const kv = fieldsOf(event.kv);
       const key = fromBase64(kv.key).slice(prefix.length);
@@ -139,7 +139,7 @@ export function patroniReader(
       }
       readers[key]?.(fromBase64(kv.value), heard);
     },
-    /** What stands there at first is no news. */
+    /** Records the initial values without emitting events. */
     seed(kvs: readonly Fields[]): void {
       for (const kv of kvs) {
         const key = fromBase64(kv.key).slice(prefix.length);
@@ -163,7 +163,7 @@ const namesOf = (names: string, nameOf: (name: string) => string): readonly stri
 
 const are = (names: readonly string[]): string => `${names.join(' and ')} ${names.length === 1 ? 'is' : 'are'}`;
 
-/** Dotted names of what differs, to where both sides are no longer objects. */
+/** Returns the dotted paths of the leaf values that differ. */
 function differing(a: unknown, b: unknown, path = ''): readonly string[] {
   if (!isFields(a) || !isFields(b)) return JSON.stringify(a) === JSON.stringify(b) || path === '' ? [] : [path];
   const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];

@@ -9,32 +9,32 @@ import { codeOf, failure, messageOf, withoutPassword } from '../../kit/failures.
 import { openSocket } from './postgres-socket.ts';
 
 export type PostgresClient = Connection & {
-  /** Connects at the first call. */
+  /** Connects on the first call. */
   ready(): Promise<unknown>;
-  /** One statement; a named one is prepared once. Rejects with pg's error, whose `code` is the SQLSTATE. */
+  /** Runs one statement. A named statement is prepared only once. Rejects with pg's error, whose `code` is the SQLSTATE. */
   query<Row>(
     statement: string | { readonly name: string; readonly text: string },
     values?: readonly string[],
   ): Promise<readonly Row[]>;
-  /** What the server says beside its answers, warnings and worse only. */
+  /** Subscribes to the server's notices of severity WARNING or higher. */
   onWarning(listener: (text: string) => void): void;
-  /** When the server or the network has ended it. */
+  /** Calls the listener when the server or the network closes the connection. */
   onEnd(listener: () => void): void;
 };
 
 type Way = Pick<NonNullable<Access['postgres']>, 'credentials' | 'database' | 'pooled' | 'certificate'>;
 
-/** One connection to one Postgres; `close` destroys its sockets at once. Through a pooler nothing is prepared. */
+/** Opens one Postgres connection. `close` destroys its sockets at once. Behind a pooler, statements are not prepared. */
 export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient {
   const { pooled = false, certificate = true } = way;
-  // Our own sockets, because pg has no way to end a connection at once, and either insists on TLS or never takes it.
+  // Manage the sockets here, because pg cannot close a connection immediately and cannot treat TLS as optional.
   const sockets: Socket[] = [];
   const warned: ((text: string) => void)[] = [];
   const toEnd: (() => void)[] = [];
   let ended = false;
   let closed = false;
   const hold = (socket: Socket) => {
-    // Between two asks nobody awaits it; that it has ended is seen at the next.
+    // Ignore errors between queries. The next query detects that the connection is closed.
     socket.on('error', () => undefined);
     sockets.push(socket);
     if (closed) socket.destroy();
@@ -44,7 +44,7 @@ export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient
     const client = newClient(way, await openSocket(endpoint, tls, hold));
     client.on('error', () => undefined);
     client.on('notice', ({ code, message }) => {
-      // By its code, since the severity is translated: what is only told comes with that of success.
+      // Filter by code, because the severity is localised. Informational notices have the success code 00000.
       if (code !== '00000') for (const listener of warned) listener(message ?? 'a warning');
     });
     await client.connect();
@@ -85,11 +85,12 @@ export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient
   };
 }
 
-/** What to try after the server refused `tried`; null: nothing. A server that failed verification is never tried again. */
+/** Returns the TLS mode to try after the server refused `tried`, or null. Never retries a server that failed verification. */
 function tlsFallback(mode: SslMode, tried: Tls, best: Tls, error: unknown): Tls | null {
-  // The server refuses a certificate that is only for servers or is from another CA, and needs none unless pg_hba.conf asks.
+  // The server rejected the client certificate (server-only, or from another CA). Retry without it, because a
+  // certificate is needed only if pg_hba.conf requires one.
   if (typeof tried === 'object' && /_ALERT_/.test(codeOf(error))) return true;
-  // As libpq does: `allow` goes on to TLS, and `prefer` to plaintext after `hostssl … reject`.
+  // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
   if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(codeOf(error)) ? best : null;
   return mode === 'prefer' && codeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error)) ? false : null;
 }
@@ -106,13 +107,13 @@ function newClient({ credentials: { username, password }, database, pooled }: Wa
     ssl: false,
     application_name: 'paws-top',
     keepAlive: true,
-    // A role or database that keeps warnings to itself would turn a write that nobody confirmed into an acknowledged one.
+    // If the role or database suppressed warnings, a write that no standby confirmed would look acknowledged.
     ...(pooled ? {} : { options: '-c client_min_messages=warning' }),
     stream: () => alreadyConnected(socket),
   });
 }
 
-/** pg connects what it is given, and waits for that. */
+/** pg calls `connect` on the socket and waits for the event, so simulate both for an already connected socket. */
 function alreadyConnected(socket: Socket): Socket {
   socket.connect = () => {
     setImmediate(() => socket.emit('connect'));
@@ -121,7 +122,7 @@ function alreadyConnected(socket: Socket): Socket {
   return socket;
 }
 
-/** PostgreSQL's SQLSTATE classes (appendix A of its manual), and pg's own complaints about a password. */
+/** Maps SQLSTATE classes (PostgreSQL manual, appendix A) and pg's own password errors to a StackError. */
 export function explainPostgres(error: unknown, subject: string): StackError | null {
   const code = codeOf(error);
   const text = messageOf(error);

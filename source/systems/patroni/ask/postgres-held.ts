@@ -8,16 +8,16 @@ import { holdsVacuum, type PostgresRow } from './postgres-query.ts';
 
 type Held = NonNullable<PostgresClaim['held']>;
 
-/** What waits less is usual under load, and is not asked about. */
+/** Shorter waits are normal under load and are not investigated. */
 const lockedMs = 8_000;
 const unconfirmedMs = 3_000;
 const oldMs = 900_000;
-/** Of the connections that usual roles may have. */
+/** Fraction of the connections available to ordinary roles at which the server counts as nearly full. */
 const crowdedShare = 0.9;
-/** A statement that ran long and waits for its standby only now is done by then, and a burst of connections over. */
+/** Delay before rechecking, so that a brief wait for the standby after a long statement, or a connection burst, can pass. */
 const secondLookMs = 200;
 
-/** Since when `waitstart` says, from PostgreSQL 14 on, else since the statement began. Who is in the way waits for nobody. */
+/** Measures waits from `waitstart` (PostgreSQL 14+), else from the query start. The root blocker is not itself waiting. */
 const lockQuery = `
 with waiting as materialized (
   select pid, extract(epoch from clock_timestamp() - coalesce(
@@ -43,8 +43,8 @@ const againQuery = `select count(*)::int as connections, count(*) filter (where 
   from pg_stat_activity where backend_type = 'client backend'`;
 
 /**
- * What holds sessions up: asked further only where the usual question shows that somebody may have waited for seconds, or that
- * connections run out. null: not answered in time, and the question still occupies the connection.
+ * Finds out what blocks sessions. Runs extra queries only if the status query shows a wait of several seconds or nearly
+ * exhausted connections. Returns null on timeout, in which case the query still occupies the connection.
  */
 export async function whatHolds(
   client: Pick<PostgresClient, 'query'>,
@@ -71,7 +71,7 @@ export async function whatHolds(
   }
   const usable = usableOf(row);
   const unconfirmed = numberOf(row.unconfirmed_ms) >= unconfirmedMs;
-  // Where connecting has taken most of the time, the next poll has it.
+  // If connecting used most of the time, leave this check to the next poll.
   const hasTime = until - performance.now() > 2 * secondLookMs;
   if (hasTime && (unconfirmed || row.connections >= crowdedShare * usable)) {
     await pause(secondLookMs);
@@ -100,7 +100,7 @@ async function inTime<T>(work: Promise<T>, deadlineMs: number): Promise<T | null
   }
 }
 
-/** Connections for usual roles: some are kept for superusers, and since PostgreSQL 16 for pg_use_reserved_connections. */
+/** Connections available to ordinary roles, excluding those reserved for superusers and pg_use_reserved_connections (16+). */
 const usableOf = ({ max_connections, reserved_connections }: PostgresRow): number =>
   max_connections - numberOf(reserved_connections);
 

@@ -7,13 +7,13 @@ import { openJsonClient } from '../../kit/http.ts';
 
 const timeoutMs = 2_000;
 const retryMs = 5_000;
-/** By the address of the REST API. A member that is down drops out of `/cluster`, but keeps its port. */
+/** Postgres ports, keyed by REST API address. Cached because a member that is down disappears from `/cluster`. */
 const knownPorts = new Map<string, number>();
 const keyOf = ({ endpoint }: Access): string => `${endpoint?.host} ${endpoint?.port}`;
 
 /**
- * Patroni members on one host cannot all have PostgreSQL on the default port, so their ports are taken from `GET /cluster`
- * (Patroni, docs/rest_api.rst). Until a port is known, that PostgreSQL is not queried: another member's would answer.
+ * Patroni members that share a host cannot all use the default PostgreSQL port, so ports are read from `GET /cluster`
+ * (Patroni, docs/rest_api.rst). Until its port is known a member is not queried, as another would answer.
  */
 export async function withPostgresPorts(found: Discovered): Promise<Discovered> {
   const all = found.access.filter(({ postgres }) => postgres !== null);
@@ -39,7 +39,7 @@ export async function withPostgresPorts(found: Discovered): Promise<Discovered> 
   return { ...found, access, ...(sharing.some(isUnknown) ? { againMs: retryMs } : {}) };
 }
 
-/** Empty if the member does not answer, which its probe reports. */
+/** Returns an empty array if the member does not answer. The member's probe reports that failure. */
 async function clusterRows({ member, endpoint, tls }: Access): Promise<readonly unknown[]> {
   if (endpoint === null) return [];
   const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint));

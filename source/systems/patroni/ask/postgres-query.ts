@@ -12,24 +12,24 @@ import {
 } from '../../kit/fields.ts';
 import { incompleteSetting } from '../actions/restore-names.ts';
 
-/** The row as pg gives it: float8 and int4 are numbers, json is parsed. */
+/** A row of the status query as pg returns it: float8 and int4 become numbers, and json is parsed. */
 export type PostgresRow = {
   readonly in_recovery: boolean;
   readonly read_only: boolean;
   readonly version: string;
   readonly transactions: number;
-  /** How long sessions had lasted when they last handed in their statistics, all together; null before PostgreSQL 14. */
+  /** Total session time, as of each session's last statistics flush; null before PostgreSQL 14. */
   readonly session_ms: number | null;
   readonly connections: number;
   readonly max_connections: number;
   readonly waiting_for_sync: number;
-  /** How long the statements have lasted that wait for a lock, or for a sync standby: the longest; null where none does. */
+  /** Runtime of the oldest statement waiting for a lock, and of the oldest waiting for a sync standby; null if none. */
   readonly locked_ms: number | null;
   readonly unconfirmed_ms: number | null;
-  /** Of the oldest transaction that holds vacuum back. */
+  /** Age of the oldest transaction that holds back vacuum. */
   readonly oldest_ms: number | null;
   readonly reserved_connections: number;
-  /** Since a standby's receiver last heard of its primary; null elsewhere. */
+  /** Time since the standby's WAL receiver last got a message from the primary; null without a receiver. */
   readonly unheard_ms: number | null;
   readonly synchronous_standby_names: string;
   readonly synchronous_commit: string;
@@ -38,11 +38,11 @@ export type PostgresRow = {
   readonly partly_restored?: unknown;
 };
 
-/** A transaction that has written, or keeps a snapshot. A dump and a vacuum take as long as they must. */
+/** SQL condition for a transaction that has written or holds a snapshot. Excludes pg_dump and VACUUM, which may run long. */
 export const holdsVacuum = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
   and application_name <> 'pg_dump' and lower(left(query, 6)) <> 'vacuum'`;
 
-/** PostgreSQL 12–18. Lag is against the newest WAL of this server: its own on a primary, what it received on a standby. */
+/** For PostgreSQL 12–18. Lag is relative to this server's newest WAL: written on a primary, received on a standby. */
 export const statusQuery = {
   name: 'paws-top-status',
   text: `
@@ -85,12 +85,12 @@ from (select count(*) filter (where backend_type = 'client backend')::int as con
   from pg_stat_database as stat) as counted`,
 };
 
-/** An idle primary says something at least every half `wal_sender_timeout`, and a Patroni leader's writes each round. */
+/** An idle primary sends a message at least every half `wal_sender_timeout`, and a Patroni leader writes in each HA cycle. */
 const unheardMs = 5_000;
 
 export const sizeQuery = 'select sum(pg_database_size(oid))::float8 as bytes from pg_database where datallowconn';
 
-/** Everything but what needs a second answer: the rate and the size. */
+/** Parses the status row. The transaction rate and the size need further queries and are left null. */
 export function parsePostgres(
   row: unknown,
   subject = 'Postgres',
@@ -139,13 +139,13 @@ const parseSlot = (slot: Fields): NonNullable<PostgresClaim['slots']>[number] =>
   limitBytes: numberOrNull(slot.limitBytes),
 });
 
-/** A standby may have acknowledged more than the position read a moment before. */
+/** Clamps negative lag, which occurs when a standby acknowledges WAL beyond the position that was just read. */
 function atLeastZero(value: unknown): number | null {
   const number = numberOrNull(value);
   return number === null ? null : Math.max(0, number);
 }
 
-/** What the statistics have so far, and how many sessions there are now. */
+/** The cumulative statistics counters and the current number of sessions. */
 type Counters = {
   readonly transactions: number;
   readonly sessionMs: number | null;
@@ -153,7 +153,7 @@ type Counters = {
 };
 type Counted = Counters & { readonly at: number | null; readonly own: number; readonly perSecond: number | null };
 
-/** Before the first answer. */
+/** The initial state, before the first sample. */
 export const notCounted: Counted = {
   at: null,
   transactions: 0,
@@ -163,19 +163,19 @@ export const notCounted: Counted = {
   perSecond: null,
 };
 
-/** Postgres adds a session's transactions to its statistics about once a second: over less than that a rate is chance. */
+/** Postgres flushes a session's statistics about once a second, so a rate over a shorter interval is noise. */
 const countEveryMs = 900;
-/** A busy session hands its statistics in so often (PGSTAT_MIN_INTERVAL of PostgreSQL's pgstat.c), ms. */
+/** How often a busy session flushes its statistics (PGSTAT_MIN_INTERVAL in PostgreSQL's pgstat.c). */
 const handedInEveryMs = 1_000;
 
 /**
- * Transactions a second, to the hundredth, since they were last counted, at least 0.9 s ago; until then the rate before. Null on the first,
- * and when the counters went back (statistics reset). `own` counts our queries that the statistics do not show yet: they
- * come late and in lumps, so each lump is first set against what we asked, and an idle database shows 0.
+ * Updates the transactions per second (two decimals), keeping the previous rate until 0.9 s have passed. The rate is
+ * null for the first sample and after a statistics reset. `own` counts paws-top's queries that the statistics do not
+ * show yet. They arrive late and in batches and are subtracted from each increase, so an idle database shows 0.
  *
- * A session that reads no table, as one that only asks who is primary, keeps its count to itself until it ends or has to look
- * something up, as after a promotion: then minutes are handed in at once (pgstat_report_stat in pgstat.c). Nobody knows when
- * these were, and the rate stays as it was too.
+ * A session that reads no table, such as one that only checks for the primary, flushes its count only when it ends or
+ * does a catalog lookup, as after a promotion (pgstat_report_stat in pgstat.c). Minutes of transactions then arrive at
+ * once with unknown timing, so the previous rate is kept.
  */
 export function transactionRate(before: Counted, counters: Counters, now: number): Counted {
   const { transactions } = counters;
@@ -192,7 +192,7 @@ export function transactionRate(before: Counted, counters: Counters, now: number
   return { ...counters, at: now, own: own - ours, perSecond };
 }
 
-/** Whether sessions handed in more time than all of them can have had since the count before. */
+/** Detects a delayed flush: the session time grew by more than all sessions could have accumulated since the last sample. */
 function isBelated(before: Counters, { sessionMs, connections }: Counters, passedMs: number): boolean {
   if (sessionMs === null || before.sessionMs === null) return false;
   const sessions = Math.max(1, before.connections, connections);

@@ -6,12 +6,12 @@ import type { Endpoint, Tls } from '../../../engine/types.ts';
 import { tlsNotOffered } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
-/** SSLRequest (PostgreSQL manual, "Message Formats"): answered by one byte, S or N. */
+/** The SSLRequest message (PostgreSQL manual, "Message Formats"). The server replies with one byte, S or N. */
 const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
 
 /**
- * A connection to a Postgres, or a pooler, with TLS where the server offers it; it must if the endpoint's sslmode requires TLS.
- * `hold` is given each socket as it is made. `tls`: false: without; true: as it likes; or with this certificate.
+ * Connects to Postgres or a pooler, using TLS if the server offers it and failing if sslmode requires it but it is not
+ * offered. `hold` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
  */
 export async function openSocket(endpoint: Endpoint, tls: Tls, hold: (socket: Socket) => void): Promise<Socket> {
   const { host, port, ssl } = endpoint;
@@ -36,7 +36,7 @@ export async function openSocket(endpoint: Endpoint, tls: Tls, hold: (socket: So
 
 function firstByte(socket: Socket): Promise<string> {
   return new Promise((resolve, reject) => {
-    // Nothing more comes until we go on.
+    // The server sends nothing more until the client continues.
     socket.once('data', (chunk: Buffer) => resolve(chunk.subarray(0, 1).toString('latin1')));
     socket.once('error', reject);
     socket.once('close', () => reject(new Error('Connection terminated unexpectedly')));

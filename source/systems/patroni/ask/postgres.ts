@@ -15,12 +15,12 @@ import {
 } from './postgres-query.ts';
 
 const sizeEveryMs = 30_000;
-/** After a size that took too long: a database with very many files. */
+/** Back-off after the size query times out, which happens for a database with very many files. */
 const sizeAgainAfterMs = 600_000;
 
 /**
- * Asks the Postgres behind a Patroni member, one prepared query each time, and every 30 s for the size of its databases.
- * The deadline is ours: a server-side timeout would cancel, and the connection is destroyed anyhow.
+ * Polls a Patroni member's Postgres with one prepared query, and reads the size of its databases every 30 s. The
+ * timeout is client-side: a server-side one would only cancel the query, and the connection is destroyed anyway.
  */
 export function openPostgresProbe(access: Access, deadlineMs: number): Probe<PostgresClaim> {
   const way = access.postgres ?? noPostgres;
@@ -47,7 +47,7 @@ export function openPostgresProbe(access: Access, deadlineMs: number): Probe<Pos
         size = answer?.[0]?.bytes ?? size;
         nextSizeAt = performance.now() + (answer === null ? sizeAgainAfterMs : sizeEveryMs);
         session.counted = { ...session.counted, own: session.counted.own + 1 };
-        // The late query would hold up the next one on this connection.
+        // Discard the connection, because the timed-out query would block the next one.
         if (answer === null) session.spent = true;
       }
       const held = await whatHolds(session, row as PostgresRow, 0.8 * deadlineMs - (performance.now() - startedAt));

@@ -22,17 +22,17 @@ import type { Probe } from '../../kit/probe.ts';
 import { parseSettings } from './settings.ts';
 
 const slowEveryMs = 10_000;
-/** Patroni closes the connection after each answer, and answers in Python: what was asked twice would be paid twice. */
+/** Fetch `/cluster` only on every third poll. Requests are costly: Patroni is Python and closes the connection each time. */
 const clusterEvery = 3;
-/** Without a DCS `/cluster` and `/history` may hang, each in one of Patroni's five threads (patroni/api.py). */
+/** Without a DCS, `/cluster` and `/history` may hang, each blocking one of Patroni's five threads (patroni/api.py). */
 const quietAfterHangMs = 5000;
 
 /**
- * Asks one Patroni node for itself each time; for the cluster as it sees it every third time, and when it has changed
- * itself; for the history and the settings when the timeline has changed, else every 10 s. A cluster that is being made has no
- * settings yet, and without them "no sync standby yet" looks like "asynchronous": they are asked for each time until they are
- * had. Rejects with a StackError when the node does not say what it is itself; the others never make it late. The cluster is
- * null when its answer is missing, and for 5 s after one of them hung.
+ * Polls one Patroni node. Fetches its status every time, its cluster view on every third poll or when its status
+ * changes, and the history and settings every 10 s or when the timeline changes. Missing settings (during bootstrap)
+ * are requested on every poll, because without them "no sync standby yet" looks like "asynchronous".
+ * Rejects with a StackError only if the status request fails; the other requests never cause a timeout. `cluster` is
+ * null if its request failed, and for 5 s after an optional request hung.
  */
 export function openPatroniProbe(access: Access, deadlineMs: number): Probe<PatroniClaim> {
   const subject = subjectOf(access.member.name, access.endpoint);
@@ -53,7 +53,7 @@ export function openPatroniProbe(access: Access, deadlineMs: number): Probe<Patr
     open: (endpoint) => openJsonClient(endpoint, access.tls, subject),
     async ask(client) {
       const startedAt = performance.now();
-      /** What is nice to have, in the time that is left: the body, or null. */
+      /** Makes an optional request within the remaining time. Returns the body, or null. */
       const aside = async (path: string): Promise<unknown> => {
         const left = Math.floor(0.9 * deadlineMs * patience() - (performance.now() - startedAt));
         if (left < 10 || performance.now() < quietUntil) return null;
@@ -68,7 +68,7 @@ export function openPatroniProbe(access: Access, deadlineMs: number): Probe<Patr
           stop();
         }
       };
-      // `/health` has the body of `/patroni`, but does not try its query a second time after 1 s (patroni/api.py).
+      // `/health` returns the same body as `/patroni`, but does not retry its query after 1 s (patroni/api.py).
       const due = asks++ % clusterEvery === 0 || cluster === null || startedAt < quietUntil;
       const [own, fresh] = await Promise.all([client.get('/health'), due ? aside('/cluster') : null]);
       const claim = parsePatroni(own.body, subject);
@@ -90,7 +90,7 @@ export function openPatroniProbe(access: Access, deadlineMs: number): Probe<Patr
   });
 }
 
-/** The body of `/patroni` or any health check, whose status may be 503. Rejects what lacks a state and a name. */
+/** Parses the body of `/patroni` or of a health check (whose status may be 503). Throws if state or version is missing. */
 export function parsePatroni(body: unknown, subject = 'patroni'): PatroniClaim {
   const own = fieldsOf(body);
   const patroni = fieldsOf(own.patroni);
@@ -131,14 +131,14 @@ const parseStream = (stream: Fields): PatroniClaim['streams'][number] => ({
   address: textOrNull(stream.client_addr),
 });
 
-/** The body of `/cluster`; null when it is none, as while the DCS cannot be asked. */
+/** Parses the body of `/cluster`. Returns null if it has no member list, as when the DCS is unreachable. */
 export function parseCluster(body: unknown): PatroniCluster | null {
   if (!isFields(body) || !Array.isArray(body.members)) return null;
   const planned = body.scheduled_switchover;
   return {
     members: body.members.filter(isFields).map((member) => ({
       name: textOf(member.name),
-      // 3.x may still say `master` where 4.x says `leader`.
+      // Patroni 3.x may report `master` where 4.x reports `leader`.
       role: member.role === 'master' ? 'leader' : textOf(member.role),
       state: textOf(member.state),
       host: textOrNull(member.host),
@@ -152,14 +152,14 @@ export function parseCluster(body: unknown): PatroniCluster | null {
   };
 }
 
-/** What the cluster calls a member, for one that does not say so itself, as before Patroni 3.2.0; '' where none is like it. */
+/** Looks up a member's Patroni name in the cluster view; before 3.2.0 a node does not report it. Returns '' if not found. */
 export function namedIn(cluster: PatroniCluster | null, member: Member): string {
   const rows = cluster?.members ?? [];
   const row = rows.find(({ name }) => memberAt([member], name)) ?? rows.find(({ host }) => memberAt([member], host));
   return row?.name ?? '';
 }
 
-/** The body of `/history`: lines of `[timeline, lsn, reason, timestamp?, new_leader?]`, oldest first. */
+/** Parses the body of `/history`: rows of `[timeline, lsn, reason, timestamp?, new_leader?]`, oldest first. */
 export function parseHistory(body: unknown): readonly PatroniSwitch[] {
   return listOf(body)
     .map(listOf)

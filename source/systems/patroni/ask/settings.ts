@@ -3,8 +3,8 @@ import { type Fields, fieldsOf, isFields, numberOrNull } from '../../kit/fields.
 import { isBefore } from '../../kit/version.ts';
 
 /**
- * The body of `/config`, which has only what somebody has set; null when it is none (502 while there is none in the DCS).
- * `version`: of a Patroni whose settings in force are wanted; left out: as they are written.
+ * Parses the body of `/config`, which holds only explicit settings. Returns null if it is not an object (502: the DCS
+ * has no config). With `version`, returns the timings that this Patroni version actually uses.
  */
 export function parseSettings(body: unknown, version: string | null = null): PatroniSettings | null {
   if (!isFields(body)) return null;
@@ -18,7 +18,7 @@ export function parseSettings(body: unknown, version: string | null = null): Pat
     ttlMs: 1_000 * ttl,
     loopWaitMs: 1_000 * loopWait,
     retryTimeoutMs: 1_000 * retryTimeout,
-    // The old name counts where the new one is not set (patroni/global_config.py).
+    // The old name applies if the new one is not set (patroni/global_config.py).
     primaryStartTimeoutMs: 1_000 * (numberOrNull(body.primary_start_timeout ?? body.master_start_timeout) ?? 300),
     failsafe: isOn(body.failsafe_mode),
     ...(slots.length === 0 ? {} : { slots }),
@@ -33,12 +33,12 @@ const timingsOf = ({ ttl, loop_wait, retry_timeout }: Fields): Timings => [
   numberOrNull(retry_timeout) ?? 10,
 ];
 
-/** What Patroni makes of timings that contradict each other (patroni/config.py, _validate_and_adjust_timeouts). */
+/** Corrects inconsistent timings as Patroni does (patroni/config.py, _validate_and_adjust_timeouts). */
 function adjusted(given: Timings): Timings {
   const [ttl, loopWait, retryTimeout] = [Math.max(given[0], 20), Math.max(given[1], 1), Math.max(given[2], 3)];
   if (1 + 2 * retryTimeout > ttl) return [ttl, 1, Math.floor((ttl - 1) / 2)];
   return [ttl, Math.min(loopWait, ttl - 2 * retryTimeout), retryTimeout];
 }
 
-/** The words that Patroni takes for yes (patroni/utils.py, parse_bool). */
+/** Matches the values that Patroni parses as true (patroni/utils.py, parse_bool). */
 const isOn = (value: unknown): boolean => /^(true|yes|on|1)$/i.test(String(value));

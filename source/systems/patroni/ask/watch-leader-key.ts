@@ -9,15 +9,15 @@ import { clusterOf, type LeaderKey, readLeaderKey, scopeOf } from './leader-key.
 import { patroniReader } from './patroni-keys.ts';
 
 const openDeadlineMs = 2_000;
-/** A member that is stopped for long is not asked all the time. */
+/** Maximum delay between reconnection attempts, so that a stopped member is not retried constantly. */
 const patienceMs = 2_000;
 
 export type Watching = { close(): void };
 
 /**
- * Watches who leads Patroni, at every etcd member at once: the first to tell counts, so that an etcd that is killed, or
- * sleeps, costs nothing. A watch that dies is opened again where it stopped. Resolves once one stands; tells by a note
- * when none does.
+ * Watches Patroni's leader key on all etcd members at once and uses the first notification, so a killed or paused
+ * member adds no delay. A broken watch resumes where it stopped. Resolves once a watch is open, or after emitting a
+ * note that none is.
  */
 export async function watchLeaderKey(access: readonly Access[], tell: (push: Push) => void): Promise<Watching> {
   const notWatched = (why: string): void => {
@@ -49,21 +49,21 @@ export async function watchLeaderKey(access: readonly Access[], tell: (push: Pus
 
 export type KeysOptions = {
   readonly tell: (push: Push) => void;
-  /** Which keys to watch, of those below Patroni's prefix. */
+  /** Selects the key ranges to watch under Patroni's prefix. */
   readonly rangesOf: (prefix: string) => readonly EtcdRange[];
-  /** Longest pause before a watch that died is tried again. */
+  /** Maximum delay before a broken watch is retried. */
   readonly patienceMs?: number;
   readonly onStand?: (member: string, brokenAt: number | null) => void;
   readonly onEnd?: (member: string) => void;
-  /** etcd no longer has these revisions, the last one left out. */
+  /** Called when etcd has compacted the revisions from `from` up to, but excluding, `to`. */
   readonly onCompacted?: (from: bigint, to: bigint) => void;
-  /** The keys are of another etcd now than they were. */
+  /** Called when the etcd cluster that holds the keys has been replaced by another. */
   readonly onReplaced?: () => void;
 };
 
 type Open = { readonly key: string; readonly gateway: EtcdGateway; readonly closing: AbortController };
 
-/** Patroni's keys at every etcd member that `follow` names; watched once `find` has found where they are. */
+/** Watches Patroni's keys on every etcd member passed to `follow`. The watches start once `find` has located the keys. */
 export function openPatroniKeys(options: KeysOptions) {
   let access: readonly Access[] = [];
   let known: LeaderKey | null = null;
@@ -98,7 +98,7 @@ export function openPatroniKeys(options: KeysOptions) {
 
   const isOther = (answer: Fields): boolean => clusterOf(answer) !== known?.cluster;
 
-  /** Of what was compacted away, what it came to can still be read. */
+  /** Reads the current values of the keys whose changes were lost to compaction. */
   async function catchUp(gateway: EtcdGateway, range: WatchedRange, from: bigint): Promise<void> {
     const answer = await gateway.call('/v3/kv/range', rangeOf(range), openDeadlineMs).catch(() => null);
     const at = performance.now();
@@ -108,13 +108,13 @@ export function openPatroniKeys(options: KeysOptions) {
     }
   }
 
-  /** What does not hold the keys is another etcd beside theirs; where none does any more, theirs has been replaced. */
+  /** Stops watching a member of a different etcd cluster. If no member is left, the cluster has been replaced. */
   function leave(entry: Open): void {
     end(entry);
     if ([...open.values()].every(({ closing }) => closing.signal.aborted)) startOver();
   }
 
-  /** Another etcd's keys: whatever was known of the old one's is void. */
+  /** Discards all state about the old etcd cluster after it has been replaced. */
   function startOver(): void {
     if (known === null) return;
     const before = [...open.keys()];
@@ -144,7 +144,7 @@ export function openPatroniKeys(options: KeysOptions) {
     }
   }
 
-  /** Reads what stands there now, so that only what comes after is news. */
+  /** Reads the current values, so that only later changes are reported. */
   async function seed(gateway: EtcdGateway, { prefix, revision }: LeaderKey): Promise<readonly Fields[]> {
     const asked = options
       .rangesOf(prefix)
@@ -154,7 +154,7 @@ export function openPatroniKeys(options: KeysOptions) {
 
   return {
     follow,
-    /** Finds the keys and opens the watches; nothing happens where they are known. @throws StackError, AggregateError */
+    /** Locates the keys and opens the watches. Does nothing if they are already located. @throws StackError, AggregateError */
     async find(): Promise<void> {
       if (known !== null || closed) return;
       const scope = await scopeOf(access, openDeadlineMs);
@@ -175,15 +175,16 @@ export function openPatroniKeys(options: KeysOptions) {
         .map((range) => ({ ...range, through, standing: 0, lostAt: null, late: null }));
       for (const [name, entry] of open) watchAt(name, entry);
     },
-    /** Opens all anew, from where they had come to. */
+    /** Reopens all watches from the last revision they delivered. */
     reopen(): void {
       for (const name of [...open.keys()]) shut(name);
       follow(access);
     },
     known: () => known !== null,
     /**
-     * Whether a key was changed that no watch has told of. null: nobody says. A store that has not come as far as it was
-     * heard of is another one: it is started over. One that was made anew of the same members has their old cluster id.
+     * Whether a key has a change that no watch delivered; null if no member answers. A revision lower than one already
+     * seen means that etcd was replaced, and resets the state. (A cluster recreated with the same members keeps its
+     * id.)
      */
     async isBehind(): Promise<boolean | null> {
       const asked = [...open.values()].map(async ({ gateway }) => {

@@ -5,7 +5,7 @@ import { cures } from './cures.ts';
 import { explain, wholeQuery } from './explain.ts';
 import { openSessionsProbe } from './sessions.ts';
 
-/** Who still reads from a former leader after that may mean to. */
+/** A client that still reads from a former leader after this long probably does so on purpose. */
 const latelyMs = 3_600_000;
 
 export const clients: Clients = {
@@ -13,7 +13,7 @@ export const clients: Clients = {
   whole: wholeQuery,
   explain,
 
-  // A statement that was refused stays the session's last; of one that was rolled back only the log knows.
+  // A rejected write remains the session's last query. After a rollback, only the server log shows it.
   async writing(sessions, _, log) {
     const sure = sessions.filter(({ query }) => /^\s*(begin\s*;\s*)?(insert|update|delete|merge)\b/i.test(query));
     const undone = sessions.filter(({ query }) => /^\s*rollback\b/i.test(query));
@@ -27,7 +27,7 @@ export const clients: Clients = {
     if (at - (history.at(-1)?.at ?? 0) > latelyMs) return false;
     const former = history.at(-2);
     if (former !== undefined) return memberAt(patroni ?? [], former.newLeader)?.name === member;
-    // The history does not name the very first leader. A standby is ready for "read-only connections".
+    // The history omits the first leader, so check the log. A standby logs "read-only connections" and does not match.
     return /initialized a new cluster|ready to accept connections/.test(await logText(log, {}));
   },
 

@@ -6,7 +6,7 @@ const nodePostgres = 'node-postgres.com/apis/client';
 const hikari = 'github.com/brettwooldridge/HikariCP/wiki/Rapid-Recovery';
 const proxy = 'connect through a proxy that follows the leader (shipped stack: paws-top up proxy, port 5000)';
 
-/** Settings are in backticks: test/advice/clients.long.ts gives each of them to the real client. */
+/** Settings are in backticks, because test/advice/clients.long.ts extracts each one and tests it with the real client. */
 export const cures: readonly RuntimeCure[] = [
   {
     of: 'stranded',

@@ -13,7 +13,7 @@ const wholeStatement = `
 select statement, ${isTruncated('statement')} as cut
 from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
 
-/** The list has the beginning of a long one; the rest is there for as long as the session runs no other. */
+/** Fetches the full text of a query that the list truncated. That works only until the session starts another query. */
 async function statementOf(way: Access, { id, statement }: Session) {
   const { text = '', partial = false } = statement ?? {};
   const [row] = await askPostgresOnce(way, wholeStatement, [id, text, String(partial)]);
@@ -33,8 +33,8 @@ const bounds = `select set_config('lock_timeout', '300', true), set_config('stat
   set_config('plan_cache_mode', 'force_generic_plan', true), set_config('role', $1, true)`;
 
 /**
- * Plans and never runs: as the session's user, in a read-only transaction that is not committed, and without standing in a queue
- * for a lock. The values of parameters are not known, so it is the plan for any.
+ * Returns the plan of a session's query without executing it. Runs as the session's user in a read-only transaction
+ * that is never committed, with a short lock timeout. Parameter values are unknown, so the plan is generic.
  */
 export async function explain(way: Access, session: Session): Promise<string> {
   const { text, cut } = await statementOf(way, session);
@@ -51,7 +51,7 @@ export async function explain(way: Access, session: Session): Promise<string> {
     async ask(client) {
       await client.query('begin read only');
       await client.query(bounds, [session.user]);
-      // With a name it goes by the extended protocol, which refuses a second statement behind the first.
+      // A named statement uses the extended protocol, which rejects a second statement appended to the first.
       await client.query({ name: 'paws-top-explain', text: `prepare explained as ${text}` });
       const [row] = await client.query<{ length: number }>(
         "select cardinality(parameter_types) as length from pg_prepared_statements where name = 'explained'",

@@ -19,13 +19,13 @@ type Row = {
   readonly blocked_by: readonly string[];
 };
 
-/** SQL for whether PostgreSQL may have cut this query text. A cut falls between characters, so up to four bytes before the limit. */
+/** SQL for whether PostgreSQL may have truncated a query. It cuts between characters, up to four bytes before the limit. */
 export const isTruncated = (column: string): string =>
   `octet_length(${column}) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4`;
 
 /**
- * PostgreSQL 12–18. Who blocks whom is asked only of those who wait, since it stops the lock manager for a moment (its manual,
- * pg_blocking_pids); a vacuum may hold them up too.
+ * For PostgreSQL 12–18. Calls pg_blocking_pids only for waiting sessions, because it briefly locks the lock manager
+ * (see the manual). Autovacuum workers are included because they can block sessions too.
  */
 const sessionsQuery = {
   name: 'paws-top-sessions',
@@ -43,7 +43,7 @@ from pg_stat_activity
 where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
 };
 
-/** Sessions of the Postgres behind a Patroni member, but for our own. */
+/** Polls the sessions of a Patroni member's Postgres, excluding those of paws-top. */
 export function openSessionsProbe(access: Access, deadlineMs: number): Probe<readonly Session[]> {
   const { postgres } = access;
   const endpoint = postgres?.endpoint ?? null;
@@ -68,7 +68,7 @@ const sessionOf = (row: Row): Session => ({
   port: row.port,
   ageMs: row.age_ms ?? 0,
   transactionMs: row.transaction_ms ?? undefined,
-  state: row.state ?? 'active', // an autovacuum has none
+  state: row.state ?? 'active', // autovacuum workers have no state
   sinceMs: Math.max(0, row.since_ms ?? 0),
   waits: row.waits,
   blockedBy: [...new Set(row.blocked_by)],

@@ -5,12 +5,12 @@ import { fieldsOf } from '../../kit/fields.ts';
 import type { PatroniFacts } from './examined.ts';
 
 const segment = 16 * 2 ** 20;
-/** A slot that is read follows within a segment or two; so much stays behind only where nobody comes. */
+/** A slot in use lags by one or two segments. It lags this much only if it has no consumer. */
 const neglected = 4 * segment;
-/** A member that is away for minutes leaves as much; where a limit is set, half of that is told before. */
+/** Higher threshold for a member's slot, because a few minutes of downtime retain WAL too. Capped at half of any limit. */
 const muchForMember = 16 * segment;
 
-/** Who keeps WAL from being dropped, long before the disk is full or the limit reached. */
+/** Warns about replication slots that retain WAL, long before the disk is full or the limit is reached. */
 export const patroniSlotChecks: readonly Check[] = [
   {
     id: 'patroni.slots',
@@ -25,7 +25,7 @@ export const patroniSlotChecks: readonly Check[] = [
 
 type Slot = NonNullable<PatroniFacts['postgres']>['slots'][number];
 
-/** Patroni keeps the slots of its settings on replicas too: what the leader tells of one is enough. */
+/** Reports each slot once, preferring the leader, because Patroni also keeps its permanent slots on the replicas. */
 function held(facts: DoctorFacts): readonly Ailment[] {
   const owners = ownersOf(facts);
   const told = new Set<string>();
@@ -40,8 +40,8 @@ function held(facts: DoctorFacts): readonly Ailment[] {
 const rank = ({ postgres }: PatroniFacts): number => (postgres?.inRecovery === false ? 0 : 1);
 
 /**
- * Slots of members that are there, or expected back: also those that another profile has. By name, as Patroni makes it
- * (patroni/dcs, slot_name_from_member_name).
+ * Maps slot names to the members that exist or are expected back, including those of other profiles. Slot names are
+ * derived as in Patroni (patroni/dcs, slot_name_from_member_name).
  */
 function ownersOf({ seen, patroni, compose }: DoctorFacts): ReadonlyMap<string, string> {
   const known = (seen?.snapshot.patroni ?? []).map(({ name, reading }) => [reading.value?.name || name, name] as const);
@@ -85,7 +85,7 @@ function ailmentOf(
   ];
 }
 
-/** Patroni makes a slot of its settings again within a round, and drops one that is taken out there. */
+/** Explains how to drop a slot. Patroni recreates a permanent slot within one cycle unless it is removed from the config. */
 function dropping(name: string, config: PatroniFacts['config']): string {
   return name in fieldsOf(config?.slots)
     ? `If nobody is to read from it again, take it out of Patroni's settings, which drops it:\npatronictl edit-config --set slots.${name}=null`

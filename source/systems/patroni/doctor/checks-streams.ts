@@ -7,7 +7,7 @@ import { causeOf } from '../../kit/restart-causes.ts';
 
 const postgres = 'postgresql.org: src/backend';
 
-/** Why a standby gets no stream, by what it logs each time that it tries. */
+/** Known reasons why a standby cannot stream, recognised by the error that it logs on each attempt. */
 const streamCauses: readonly RestartCause[] = [
   {
     pattern: /password authentication failed for user "([^"]+)"/,
@@ -41,7 +41,7 @@ const streamCauses: readonly RestartCause[] = [
   },
 ];
 
-/** Replicas that run and get nothing, with the reason that stands in their log. */
+/** Finds replicas that are running but not streaming, and takes the reason from their log. */
 export const patroniStreamChecks: readonly Check[] = [
   {
     id: 'patroni.stream',
@@ -54,12 +54,12 @@ export const patroniStreamChecks: readonly Check[] = [
   },
 ];
 
-/** Without a known reason the verdict has said all there is to say. */
+/** Reports only replicas with a known cause, because the verdict already covers the others. */
 function refused({ seen, lastLines }: DoctorFacts): readonly Ailment[] {
   return unstreamed(seen).flatMap((row) => saidBy(row, 'it cannot stream', { lastLines, causes: streamCauses }));
 }
 
-/** Why a replica follows nobody, as its log has it. */
+/** Returns a problem if the replica's last log lines match a known cause of broken replication. */
 export function saidBy(
   { name, container }: { readonly name: string; readonly container: string | null },
   what: string,

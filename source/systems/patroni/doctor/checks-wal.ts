@@ -4,7 +4,7 @@ import { claimsOf } from '../../kit/facts-seen.ts';
 import { isBefore } from '../../kit/version.ts';
 import type { PatroniFacts } from './examined.ts';
 
-/** What is wrong with the write-ahead log: who is on another one, and whether it is archived. */
+/** Checks the write-ahead log for diverged timelines and for failing archiving. */
 export const patroniWalChecks: readonly Check[] = [
   {
     id: 'patroni.timeline',
@@ -34,7 +34,7 @@ function diverged(facts: DoctorFacts): readonly Ailment[] {
   const [leader] = leaders;
   if (leader === undefined || leaders.length > 1 || leader.timeline === null) return [];
   const { timeline } = leader;
-  // Patroni before 3.0.4 does not say that it streams; the report takes that from the leader's streams.
+  // Before 3.0.4, Patroni does not report streaming. The report derives it from the leader's replication connections.
   const isStreaming = ({ member, streaming }: PatroniFacts): boolean =>
     streaming ||
     (claimsOf(facts, 'patroni').some((one) => one.member === member && isBefore(one.claim.version, '3.0.4')) &&

@@ -9,7 +9,7 @@ import type { PatroniFacts } from './examined.ts';
 
 const docs = 'https://patroni.readthedocs.io/en/latest';
 
-/** What is wrong with how Patroni is set, and with what it was left in. */
+/** Doctor checks for Patroni's configuration and for leftover states such as maintenance mode or a pending restart. */
 export const patroniChecks: readonly Check[] = [
   {
     id: 'patroni.ttl-rule',
@@ -103,7 +103,7 @@ export const patroniChecks: readonly Check[] = [
   },
 ];
 
-/** The settings are the cluster's: any member's answer will do. */
+/** Runs `judge` on the dynamic configuration. It is cluster-wide, so any member's copy will do. */
 function ofSettings(
   { patroni }: DoctorFacts,
   judge: (settings: PatroniSettings, config: Readonly<Record<string, unknown>>) => readonly Ailment[],
@@ -179,7 +179,7 @@ function maintenance(facts: DoctorFacts): readonly Ailment[] {
 function noSuccessor(facts: DoctorFacts): readonly Ailment[] {
   const leads = (role: string) => /^(primary|master|standby_leader)$/.test(role);
   const replicas = claimsOf(facts, 'patroni').filter(({ claim }) => !leads(claim.role));
-  // Patroni takes failover_priority 0 for the same (patroni/tags.py).
+  // Patroni treats failover_priority 0 like nofailover (patroni/tags.py).
   const barred = replicas.filter(
     ({ claim: { tags } }) => tags.nofailover === true || (tags.failover_priority === 0 && tags.nofailover !== false),
   );

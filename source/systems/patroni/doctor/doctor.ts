@@ -11,7 +11,7 @@ export const examination: Examination<PatroniFacts> = {
   read: (asked, { among, unread }) => readPatroni(asked, isFirstOfImage(asked, among), unread),
 };
 
-/** Starting Python costs a third of a second of processor time: what one image has, all its containers have. */
+/** patronictl is tested only once per image, because starting Python costs a third of a second of CPU time. */
 function isFirstOfImage(asked: ExaminedMember, among: readonly ExaminedMember[]): boolean {
   return among.find(({ details }) => details?.container.image === asked.details?.container.image) === asked;
 }

@@ -11,8 +11,8 @@ import type { PatroniFacts } from './examined.ts';
 type PostgresFacts = NonNullable<PatroniFacts['postgres']>;
 
 /**
- * PostgreSQL 12–18. `wal_status` came with 13, so a slot is read as JSON. What a slot holds is counted from the newest WAL
- * of this server: its own on a primary, what it received on a standby.
+ * For PostgreSQL 12–18. Slots are read as JSON, because `wal_status` exists only since 13. Retained WAL is measured
+ * from this server's newest WAL: written on a primary, received on a standby.
  */
 const factsQuery = `
 select pg_is_in_recovery() as in_recovery,
@@ -27,13 +27,13 @@ select pg_is_in_recovery() as in_recovery,
     from pg_replication_slots as slot, (select case when pg_is_in_recovery() then pg_last_wal_receive_lsn()
       else pg_current_wal_lsn() end as newest) as wal) as slots`;
 
-/** A slot stands where it was last read from, so about when that segment was finished. */
+/** Estimates when each inactive slot was last read, from the modification time of the WAL segment at its position. */
 const sinceQuery = `
 select slot_name as name, extract(epoch from modification)::float8 * 1000 as since
 from pg_replication_slots join pg_ls_waldir() as segment on segment.name = pg_walfile_name(restart_lsn)
 where not active`;
 
-/** Asks the Postgres behind a Patroni member, over a connection of its own. @throws StackError */
+/** Queries a Patroni member's Postgres over a dedicated connection. @throws StackError */
 export async function readPostgres(access: Access): Promise<PostgresFacts> {
   const { member, postgres } = access;
   const subject = subjectOf(`Postgres of ${member.name}`, postgres?.endpoint ?? null);

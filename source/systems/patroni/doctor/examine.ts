@@ -12,10 +12,7 @@ import { patroniFinding } from '../find.ts';
 import { readPostgres } from './examine-postgres.ts';
 import type { PatroniFacts } from './examined.ts';
 
-/**
- * One Patroni member: its REST interface, the Postgres behind it, and `patronictl` in its container where `tryCtl` says
- * so. null when it does not even say what it is.
- */
+/** Examines a member's REST API, its Postgres and, if `tryCtl` is set, patronictl. Returns null if none of them answers. */
 export async function readPatroni(
   asked: ExaminedMember,
   tryCtl: boolean,
@@ -52,7 +49,7 @@ async function readRest(access: Access): Promise<Rest> {
   const client = openJsonClient(access.endpoint, access.tls, subject);
   const signal = AbortSignal.timeout(askDeadlineMs);
   try {
-    // Its status is 503 wherever it is not the primary; `/config` has none without a DCS.
+    // `/patroni` returns 503 on any member but the primary. `/config` has no configuration to return without a DCS.
     const [own, config] = await Promise.all([client.get('/patroni', signal), client.get('/config', signal)]);
     const claim = parsePatroni(own.body, subject);
     return {
@@ -69,7 +66,7 @@ async function readRest(access: Access): Promise<Rest> {
   }
 }
 
-/** Patroni 4 tells them (docs/rest_api.rst, `pending_restart_reason`); before that there are none. */
+/** Returns the reasons for a pending restart. Only Patroni 4 reports them (docs/rest_api.rst, `pending_restart_reason`). */
 function reasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
   const reasons = Object.entries(fieldsOf(own.pending_restart_reason));
   return Object.fromEntries(
@@ -80,7 +77,7 @@ function reasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
   );
 }
 
-/** A member's own file wins over the settings in etcd (docs/patroni_configuration.rst), but says nothing of it usually. */
+/** Reads use_pg_rewind from etcd first. The member's file overrides it (docs/patroni_configuration.rst) but rarely sets it. */
 async function rewindOf(
   { engine, details, access }: ExaminedMember,
   config: Fields,
@@ -98,7 +95,7 @@ async function rewindOf(
   return fieldsOf(own.file.postgresql).use_pg_rewind === true;
 }
 
-/** Python takes its modules in before it looks at the arguments, so asking for the version is enough to miss one. */
+/** Python imports its modules before it parses arguments, so `patronictl version` is enough to reveal a missing one. */
 async function tryPatronictl(engine: Engine, id: string): Promise<PatroniFacts['patronictl']> {
   const { exitCode, output } = await engine.control.command(id, ['patronictl', 'version']);
   const lines = output.split(/\r?\n/).filter((line) => line.trim() !== '');

@@ -1,34 +1,34 @@
-/** What only the doctor reads of a member. */
+/** The details of a member that only the doctor collects. */
 export type PatroniFacts = {
   readonly member: string;
-  /** GET /config; null: could not be had. */
+  /** The body of GET /config; null if it could not be read. */
   readonly config: Readonly<Record<string, unknown>> | null;
   readonly pendingRestart: Readonly<Record<string, { readonly old: string; readonly new: string }>> | null;
   readonly timeline: number | null;
-  /** Whether it gets its WAL by a stream; always false on a leader. */
+  /** Whether the member receives WAL by streaming replication; always false on a leader. */
   readonly streaming: boolean;
-  /** By the settings in etcd, else by its own file; null: neither tells. */
+  /** From the configuration in etcd, or else from the member's own file; null if neither provides it. */
   readonly usesRewind: boolean | null;
-  /** From SQL, where the member answers. */
+  /** Read with SQL; null if Postgres does not answer. */
   readonly postgres: {
     readonly inRecovery: boolean;
     readonly dataChecksums: boolean;
     readonly walLogHints: boolean;
-    /** The last segment that was to be archived could not be. */
+    /** Whether the last attempt to archive a WAL segment failed. */
     readonly archiveFailing: boolean;
-    /** As `show` prints them, with units. */
+    /** Values as SHOW prints them, with units. */
     readonly settings: Readonly<Record<string, string>>;
     readonly slots: readonly {
       readonly name: string;
       readonly active: boolean;
       readonly walStatus: string | null;
       readonly heldBytes: number | null;
-      /** When it was last read from, about, epoch ms; null: not known. */
+      /** Approximate time when the slot was last read, in epoch ms; null if unknown. */
       readonly since: number | null;
     }[];
-    /** How much WAL a slot may keep; null: any amount. */
+    /** The maximum WAL that a slot may retain; null if unlimited. */
     readonly slotLimitBytes: number | null;
   } | null;
-  /** `patronictl version` in its container works; the last line of why not; null: not tried. */
+  /** The result of `patronictl version` in the container. `said` is its last output line. null if it was not run. */
   readonly patronictl: { readonly works: boolean; readonly said: string } | null;
 };

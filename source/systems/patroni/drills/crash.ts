@@ -4,8 +4,8 @@ import { effectTime } from '../../kit/drills/network-rules.ts';
 import type { Target } from '../../kit/drills/types.ts';
 
 /**
- * Needs a shell and /proc, nothing else: the postmaster is the postgres process whose parent is none. Exit code 3: there
- * is none; 1: it may not be killed by this user.
+ * Kills the postmaster, the postgres process whose parent is not one. Needs only a shell and /proc. Exits with 3 if
+ * there is no postmaster, and with 1 if this user may not kill it.
  */
 const script = `
 is_postgres() { { read -r comm <"/proc/$1/comm"; } 2>/dev/null && [ "$comm" = postgres ] || [ "$comm" = postmaster ]; }
@@ -24,8 +24,8 @@ done
 exit 3`;
 
 /**
- * Kills the postmaster with SIGKILL, as the container's own user, else as root. Resolves with the time, epoch ms by the
- * engine's clock where its `date` tells fractions. Throws `rejected` where there is none, or it can't be killed.
+ * Sends SIGKILL to the postmaster as the container's user, or else as root. Resolves with the time in epoch ms, by the
+ * engine's clock if its `date` prints fractions. Throws `rejected` if there is no postmaster or it cannot be killed.
  */
 export async function crashPostgres(control: Control, target: Target): Promise<number> {
   const before = Date.now();

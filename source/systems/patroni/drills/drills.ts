@@ -17,7 +17,7 @@ import { fitPatroni } from './fit.ts';
 import { predictPatroni, readOnlyByMs } from './predict.ts';
 import { patroniSettings } from './settings.ts';
 
-/** Longer than usual, to see writes slow down. */
+/** Network faults are held longer than the default, so that the slowdown of writes becomes visible. */
 const slowFor = 20_000;
 
 export const drills: Breakable = {
@@ -148,7 +148,7 @@ export const drills: Breakable = {
   stopsByMs: (seen) => readOnlyByMs(patroniSettings(seen)),
 };
 
-/** A replica that no commit waits for. In quorum mode all of them may confirm, and none alone is waited for: the last. */
+/** Picks a replica that no commit waits for. In quorum mode no single replica is required, so it picks the last one. */
 function replicaOf(patroni: PatroniReport | null): string | null {
   const replicas = (patroni?.members ?? []).filter((row) => row.name !== patroni?.leader && row.role !== null);
   const free = replicas.filter((row) => !isSync(row.role)).toSorted(byName)[0];

@@ -2,7 +2,7 @@ import type { Drill, Expectation, Facts, Seen } from '../../kit/drills/types.ts'
 import { isSync } from '../rows.ts';
 import { patroniSettings } from './settings.ts';
 
-/** What is promised, who can be made slow, and what the kernel can do. */
+/** Adapts a drill to the cluster's durability settings, its sync standby (if any) and the kernel's capabilities. */
 export function fitPatroni(drill: Drill, seen: Seen, facts: Facts): Drill {
   const changed = withoutStandby(facts.netem === false ? withoutNetem(drill) : drill, seen);
   const { patroni } = changed.expects;
@@ -19,7 +19,7 @@ function promised(
   settings: ReturnType<typeof patroniSettings>,
   seen: Seen,
 ): Expectation {
-  // Without synchronous replication an acknowledged write may be on nobody but the leader.
+  // Without synchronous replication, an acknowledged write may exist only on the leader.
   const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;
   if (expectation.outage === 'until-healed' && settings.failsafe) {
     return { ...expectation, loss, change: 'same-leader', outage: 'none' };
@@ -30,7 +30,7 @@ function promised(
   return { ...expectation, loss };
 }
 
-/** Where the kernel has no netem, `slow-network` loses a few packets and narrows the rest. */
+/** Without netem in the kernel, `slow-network` uses packet loss and a bandwidth limit instead of a delay. */
 function withoutNetem(drill: Drill): Drill {
   const [only] = drill.breaks;
   if (only === undefined || drill.id.split(':')[0] !== 'slow-network') return drill;
@@ -42,14 +42,14 @@ function withoutNetem(drill: Drill): Drill {
       { fault: { kind: 'loss', percent: 5 }, target },
       { fault: { kind: 'rate', kbit: 1000 }, target },
     ],
-    // What is lost comes late, up to seconds.
+    // Retransmitting lost packets can take seconds.
     expects: Object.fromEntries(
       Object.entries(drill.expects).map(([system, one]) => [system, { ...one, outage: 'expected' }]),
     ),
   };
 }
 
-/** Where no commit waits for a standby, a slow one is not noticed, so the leader is made slow. */
+/** With asynchronous replication a slow standby has no visible effect, so the fault targets the leader instead. */
 function withoutStandby(drill: Drill, { report }: Seen): Drill {
   const { patroni } = report;
   const slows = drill.breaks.every(({ fault }) => ['delay', 'loss', 'rate'].includes(fault.kind));

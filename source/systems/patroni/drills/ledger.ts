@@ -27,7 +27,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
       client.close();
     }
   };
-  /** On the first member that is writable, in their order. */
+  /** Runs `work` on the first writable member, trying them in list order. */
   const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, deadlineMs?: number): Promise<T> => {
     let last: unknown = null;
     for (const way of access) {
@@ -44,7 +44,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
   return {
     system: 'patroni',
     spread: false,
-    // One that waits for a standby does not notice that we have gone; our stack allows 50 connections.
+    // A backend that waits for a standby does not notice a disconnect, and the shipped stack allows 50 connections.
     mostHung: 30,
     connect: (member) => openLine(wayTo(access, member), prefix),
     prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
@@ -64,7 +64,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
       await onAnyPrimary(
         async (client) => {
           const markers = markersOn(client);
-          // Only the last commit waits for standbys; it covers all before it.
+          // Only the last commit needs to wait for standbys, because it covers all earlier ones.
           await client.query('set synchronous_commit = local');
           for (let first = 0; first < left.length; first += maxMarkersPerDelete) {
             await markers.delete(left.slice(first, first + maxMarkersPerDelete));
@@ -84,7 +84,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
 const cleanMsPerMarker = 10;
 const dependentObjects = '2BP01';
 
-/** Drops a table that version 0.1.0 left in the schema paws_top, and the schema with its last table. Sends no DDL if it is not there. */
+/** Drops a table that version 0.1.0 left in schema paws_top, and the schema once empty. Sends no DDL if there is no table. */
 export async function dropLegacyTable(
   client: PostgresClient,
   name: string,
@@ -108,7 +108,7 @@ export function openClient({ member, postgres }: Access): PostgresClient {
   throw failure('unreachable', `Postgres of ${member.name}`, undefined, 'no published port, no address');
 }
 
-/** Commits a write, and so waits until everything committed before it is as durable as the server's settings promise. */
+/** Commits a write, which waits until all earlier commits are as durable as the server's settings guarantee. */
 async function confirmWrite(client: PostgresClient, failureText: string): Promise<void> {
   const result = await markersOn(client).probe();
   if (result.outcome !== 'acked') throw new StackError('rejected', `${failureText}: ${result.why}`);

@@ -9,9 +9,9 @@ import type { patroniSettings } from './settings.ts';
 type Settings = ReturnType<typeof patroniSettings>;
 
 /**
- * Commits wait for a sync standby that is gone until Patroni puts another in its place (patroni/ha.py,
- * process_sync_replication): in its next loop when the stream broke, else when the standby's own lease has ended. Null: no
- * commit waits for who is lost.
+ * Predicts how long commits wait after a sync standby is lost. Patroni replaces it in its next cycle if the stream
+ * broke, or else when the standby's lease expires (patroni/ha.py, process_sync_replication). Returns null if no sync
+ * standby is lost.
  */
 export function standbyLoss({ broken, seen }: Question, settings: Settings): Prediction | null {
   const { report, snapshot } = seen;

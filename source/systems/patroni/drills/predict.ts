@@ -16,13 +16,13 @@ import { patroniSettings } from './settings.ts';
 
 type Settings = ReturnType<typeof patroniSettings>;
 
-/** etcd looks for ended leases twice a second (etcd server/lease/lessor.go, revokeExpiredLeases). ms */
+/** etcd checks for expired leases twice a second (etcd server/lease/lessor.go, revokeExpiredLeases). */
 const expiryMs = 500;
-/** A candidate asks the others for their state and waits that long for one that is silent (patroni/ha.py). ms */
+/** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
 const askMs = 2000;
 const promote = step(500, 2000, '0.5–2 s to promote');
 
-/** Writes to Postgres through Patroni (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
+/** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
 export function predictPatroni(question: Question): Prediction {
   const { broken, seen } = question;
   const settings = patroniSettings(seen);
@@ -52,7 +52,7 @@ export function predictPatroni(question: Question): Prediction {
     : goesOn('Patroni keeps its leader, so writes go on');
 }
 
-/** Its lease is no longer renewed. Cut from the replicas or from Redis alone, it keeps that. */
+/** Whether the fault stops the leader from renewing its lease. A partition from only the replicas or Redis does not. */
 const isFatal = (fault: Fault): boolean =>
   takesAway(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
 
@@ -75,7 +75,7 @@ function lost(fault: Fault, settings: Settings, question: Question, etcdToo: boo
   return predictionOf([...assumed(settings), ...parts]);
 }
 
-/** The lease is renewed once a loop, so between nothing and one loop of it is used up. */
+/** The lease is renewed once per cycle, so up to one cycle of it has already elapsed. */
 function leaseOf(fault: Fault, { ttlMs, loopWaitMs }: Settings, { facts }: Question): Step {
   const whole = [Math.max(0, ttlMs - loopWaitMs), ttlMs] as const;
   const [from, to] = narrowed(whole, facts.leaseLeftMs ?? null);
@@ -86,20 +86,20 @@ function leaseOf(fault: Fault, { ttlMs, loopWaitMs }: Settings, { facts }: Quest
   return step(from, to, `${rule}, ${known}so it ends ${seconds(from, to)} ${after}`);
 }
 
-/** etcd tells what is left in whole seconds, cut off. What is about to be renewed may be so before the fault comes. */
+/** Narrows the range by the lease time left, which etcd rounds down to seconds. Not if a renewal may precede the fault. */
 function narrowed([from, to]: readonly [number, number], leftMs: number | null): readonly [number, number] {
   if (leftMs === null || leftMs < from + 1000 || leftMs > to) return [from, to];
   return [Math.max(from, leftMs - 1000), Math.min(to, leftMs + 1000)];
 }
 
-/** A new etcd leader gives every lease its whole ttl again, and an election timeout (etcd server/lease/lessor.go, Promote). */
+/** A new etcd leader resets every lease to its full ttl plus an election timeout (etcd server/lease/lessor.go, Promote). */
 function renewedLease({ ttlMs }: Settings, { facts }: Question): readonly Step[] {
   const { etcdElectionMs = usualElectionMs } = facts;
   const text = `the new etcd leader gives the lease its whole ${seconds(ttlMs)} again, and ${seconds(etcdElectionMs)}`;
   return [election(etcdElectionMs), step(ttlMs, ttlMs + etcdElectionMs, text)];
 }
 
-/** Patroni finds it in its next loop and starts it in place (patroni/ha.py, recover), unless it must not take any time. */
+/** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
 function crash(settings: Settings, { seen }: Question): Prediction {
   const { loopWaitMs, primaryStartTimeoutMs, synchronousMode } = settings;
   const notices = step(0, loopWaitMs, `Patroni notices in its next loop, within ${seconds(loopWaitMs)}`);
@@ -112,7 +112,7 @@ function crash(settings: Settings, { seen }: Question): Prediction {
       ...handover,
     ]);
   }
-  // A standby looks for its stream again after wal_retrieve_retry_interval, 5 s by default; Patroni may be sooner to drop it.
+  // A standby reconnects after wal_retrieve_retry_interval (default 5 s), unless Patroni drops it sooner.
   const waitMs = Math.min(5000, loopWaitMs + 1000);
   const again = step(0, waitMs, `up to ${seconds(waitMs)} until a sync standby confirms again`);
   const place = step(300, 3000, 'and starts Postgres again in place, 0.3–3 s with its recovery; no failover');
@@ -121,20 +121,20 @@ function crash(settings: Settings, { seen }: Question): Prediction {
 
 const started = step(500, 5000, 'then Patroni takes its key again and starts Postgres, within 5 s');
 
-/** Connecting to an etcd that is dead takes Patroni a second, and it tries some of them again to learn who else there is. ms */
+/** Connecting to a dead etcd member costs Patroni a second, and it retries some of them to refresh the member list. */
 const deadMembers = 4000;
-/** Its last try ends late, then Postgres is stopped. ms */
+/** Time for the last attempt to overrun and for Postgres to stop. */
 const steppingDown = 2000;
 
 /**
- * By when a leader without etcd is read-only, ms: it tries for retry_timeout, after a loop that may just have ended, and one
- * that only failed to tell its position (retry_timeout / 3 at an etcd that takes connections but has no quorum). Seen: 4 to
- * 10.3 s with retry_timeout 5 and loop_wait 2.
+ * Upper bound in ms until a leader without etcd is read-only. It retries for retry_timeout, after a full cycle and a
+ * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
+ * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
 export const readOnlyByMs = ({ loopWaitMs, retryTimeoutMs }: Pick<Settings, 'loopWaitMs' | 'retryTimeoutMs'>): number =>
   loopWaitMs + retryTimeoutMs / 3 + deadMembers + retryTimeoutMs + steppingDown;
 
-/** Without the DCS the leader steps down, and takes its own key again when etcd is back. */
+/** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
 function withoutEtcd(settings: Settings, question: Question): Prediction {
   const { loopWaitMs, failsafe } = settings;
   if (failsafe) return goesOn('failsafe_mode keeps the leader while every member answers it');

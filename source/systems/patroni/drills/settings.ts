@@ -2,10 +2,10 @@ import type { PatroniSettings } from '../../../base/usage.ts';
 import type { Seen } from '../../kit/drills/types.ts';
 import { parseSettings } from '../ask/settings.ts';
 
-/** For a Patroni that does not tell its settings. */
+/** Used when no member reports its settings. */
 const defaults = parseSettings({}) as PatroniSettings;
 
-/** What Patroni is set to, as its leader tells it, else whoever does. The sync mode is the one that is seen to be at work. */
+/** Returns the settings reported by the leader, or else by any member. The synchronous mode is the observed one. */
 export function patroniSettings({ snapshot, report }: Seen): PatroniSettings & { readonly assumed: boolean } {
   const members = snapshot.patroni ?? [];
   const told = members

@@ -12,12 +12,12 @@ import { fieldsOfReply } from '../sentinel/probe.ts';
 
 const deadlineMs = 1_000;
 
-/** One Redis or Sentinel, with the way to talk to it. */
+/** A Redis server or Sentinel, with a session for sending it commands. */
 export type Node = { readonly member: Member; readonly access: Access; readonly session: RedisSession };
 export type Address = { readonly ip: string; readonly port: string };
 export type Nodes = { readonly redis: readonly Node[]; readonly sentinels: readonly Node[]; close(): void };
 
-/** Every Redis and every Sentinel, not connected yet. */
+/** Creates a session for every Redis server and Sentinel. The sessions connect on first use. */
 export function openNodes(access: readonly Access[]): Nodes {
   const of = (system: 'redis' | 'sentinel'): readonly Node[] =>
     access
@@ -34,7 +34,7 @@ export function openNodes(access: readonly Access[]): Nodes {
   };
 }
 
-/** Whoever of Redis does not answer keeps what it has: it is neither asked for its priority nor given another. */
+/** Filters out Redis servers that do not answer, so that their `replica-priority` is neither read nor changed. */
 export async function withoutSilentRedis(access: readonly Access[]): Promise<readonly Access[]> {
   const nodes = openNodes(access);
   try {
@@ -53,7 +53,7 @@ export async function withoutSilentRedis(access: readonly Access[]): Promise<rea
   }
 }
 
-/** Its role and offset now. @throws StackError */
+/** Reads the node's current replication role and offset. @throws StackError */
 export async function replicationOf({ member, session }: Node): Promise<RedisClaim> {
   const [info] = await session.ask(['info', 'replication']);
   return parseRedisInfo(textOf(info), member.name);
@@ -68,28 +68,28 @@ export async function priorityOf({ session }: Node): Promise<number> {
 }
 
 /**
- * Sets it, and has it written where the node keeps a configuration: a Sentinel has had the other value written when it
- * changed the node's role. @throws StackError
+ * Sets `replica-priority` and saves it to the config file, if the node has one: a Sentinel saves the temporary value
+ * there when it changes the node's role. @throws StackError
  */
 export async function setPriority({ session }: Node, priority: number): Promise<void> {
   await session.ask(['config', 'set', 'replica-priority', String(priority)]);
   await rewrite(session);
 }
 
-/** Refused by a node that was started without a file, which then has nothing to forget. @throws StackError */
+/** Runs CONFIG REWRITE. Ignores the refusal from a node that was started without a config file. @throws StackError */
 async function rewrite(session: RedisSession): Promise<void> {
   await session.ask(['config', 'rewrite']).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
   });
 }
 
-/** Demotes it, for good. Clients that wait are not answered before it is unpaused. @throws StackError */
+/** Makes the node a replica of `master` and persists that. Paused clients wait until it is unpaused. @throws StackError */
 export async function follow({ session }: Node, master: Address): Promise<void> {
   await session.ask(['replicaof', master.ip, master.port]);
   await rewrite(session);
 }
 
-/** A Sentinel's replica, as it sees it. */
+/** A replica as reported by a Sentinel. */
 type SeenReplica = Address & { readonly priority: number };
 
 /** @throws StackError */
@@ -105,7 +105,7 @@ export async function replicasSeen({ session }: Node, masterName: string): Promi
   });
 }
 
-/** Address of the master by that Sentinel; the promoted replica's from its promotion on. @throws StackError */
+/** The master's address according to this Sentinel. It changes as soon as a replica is promoted. @throws StackError */
 export async function masterSeen({ session }: Node, masterName: string): Promise<Address> {
   const [reply] = await session.ask(['sentinel', 'get-master-addr-by-name', masterName]);
   const [ip, port] = Array.isArray(reply) ? reply.map(String) : [];
@@ -114,7 +114,7 @@ export async function masterSeen({ session }: Node, masterName: string): Promise
   return { ip, port };
 }
 
-/** Whether that Sentinel leads a failover just now. @throws StackError */
+/** Whether this Sentinel is currently running a failover. @throws StackError */
 export async function failsOver(node: Node, masterName: string): Promise<boolean> {
   return textOf((await masterFields(node, masterName)).flags)
     .split(',')
@@ -126,7 +126,7 @@ async function masterFields({ session }: Node, masterName: string): Promise<Reco
   return fieldsOfReply(reply);
 }
 
-/** The node at an address that a Sentinel gave. */
+/** Finds the node for an address reported by a Sentinel. */
 export function nodeAt(nodes: readonly Node[], { ip, port }: Address): Node | null {
   const member = memberAt(
     nodes.map((node) => node.member),
@@ -135,7 +135,7 @@ export function nodeAt(nodes: readonly Node[], { ip, port }: Address): Node | nu
   return nodes.find((node) => node.member === member) ?? null;
 }
 
-/** What most Sentinels call the only master that they watch. @throws StackError when none tells */
+/** Returns the master name reported by most Sentinels (each must monitor only one). @throws StackError if none answers */
 export async function watchedName(sentinels: readonly Node[]): Promise<string> {
   const names = await Promise.all(sentinels.map(({ session }) => onlyMaster(session).catch(() => null)));
   const name = mostNamed(names)?.value;
@@ -144,12 +144,13 @@ export async function watchedName(sentinels: readonly Node[]): Promise<string> {
 }
 
 /**
- * Those of Redis that a Sentinel counts to this master, whatever they say of themselves: a former master that came back is
- * one of them. A Redis that stands alone is not, and would lose its data if it had to follow.
+ * Returns the Redis servers that a Sentinel lists under this master, whatever role they report, including a former
+ * master that came back. Standalone servers are excluded: they would lose their data if they were made replicas.
  */
 export async function watchedNodes({ redis, sentinels }: Nodes, masterName: string): Promise<readonly Node[]> {
   const addresses = async (node: Node): Promise<readonly Address[]> => {
-    // Who leads a failover names the promoted one as master, and has the old one nowhere but here.
+    // During a failover, the leading Sentinel reports the promoted replica as master and lists the old master only
+    // here.
     const { ip, port } = await masterFields(node, masterName);
     return [{ ip: textOf(ip), port: textOf(port) }, ...(await replicasSeen(node, masterName))];
   };

@@ -17,14 +17,14 @@ import {
   watchedNodes,
 } from './nodes.ts';
 
-/** What a planned switchover changes for a while: as an undo of the journal. */
+/** The journal's undo entry for the temporary changes made by a planned switchover. */
 export type RedisSettle = {
   readonly op: 'redis-settle';
   readonly name: string;
   readonly priorities: readonly { readonly member: string; readonly priority: number }[];
 };
 
-/** Asks every Redis for its priority. @throws StackError when one does not answer */
+/** Builds the undo entry from each Redis server's `replica-priority`. @throws StackError if a server does not answer */
 export async function redisSwitchoverUndo(access: readonly Access[]): Promise<RedisSettle> {
   const nodes = openNodes(access);
   try {
@@ -41,9 +41,9 @@ export async function readPriorities(redis: readonly Node[]): Promise<RedisSettl
 }
 
 /**
- * Puts right what a planned switchover left behind that was cut short: a second master that the Sentinels have not
- * demoted yet, writes that still wait, priorities. Resolves with a sentence, null when all was right; safe to do twice.
- * @throws StackError when a member could not be asked, after the others were put right
+ * Cleans up after an interrupted switchover: demotes a second master, unpauses writes and restores priorities.
+ * Idempotent. Resolves with a summary of the changes, or null if there were none.
+ * @throws StackError if a member could not be reached, after the other members have been repaired
  */
 export async function settleRedis(settle: RedisSettle, access: readonly Access[]): Promise<string | null> {
   const nodes = openNodes(access);
@@ -51,7 +51,7 @@ export async function settleRedis(settle: RedisSettle, access: readonly Access[]
     const known = nodes.redis.filter(({ member }) => settle.priorities.some((entry) => entry.member === member.name));
     const masterName = await watchedName(nodes.sentinels).catch(ignoreSilence);
     const demoted = masterName === null ? [] : await demoteSecondMasters(nodes, masterName);
-    // Only now: a second master must not get the writes that wait.
+    // Unpause only after the demotion, so that a second master does not accept the paused writes.
     await Promise.all(known.map(({ session }) => session.ask(['client', 'unpause']).catch(() => undefined)));
     const done = [...demoted, ...(await putBack(known, settle.priorities))];
     return done.length === 0 ? null : done.join(', ');
@@ -60,7 +60,7 @@ export async function settleRedis(settle: RedisSettle, access: readonly Access[]
   }
 }
 
-/** Sentences of what was changed. @throws StackError for the first that could not be asked, after the others */
+/** Restores priorities and returns one message per change. @throws StackError for the first failure, after trying all */
 export async function putBack(
   redis: readonly Node[],
   priorities: RedisSettle['priorities'],
@@ -68,7 +68,7 @@ export async function putBack(
   const put = await Promise.allSettled(
     priorities.map(async ({ member, priority }) => {
       const node = redis.find((other) => other.member.name === member);
-      if (node === undefined || (await priorityOf(node)) === priority) return null; // gone, and its setting with it
+      if (node === undefined || (await priorityOf(node)) === priority) return null; // removed or unchanged
       await setPriority(node, priority);
       const now = await priorityOf(node);
       if (now !== priority)
@@ -81,20 +81,20 @@ export async function putBack(
   return put.flatMap((result) => (result.status === 'fulfilled' && result.value !== null ? [result.value] : []));
 }
 
-/** A failover that has begun is not to be stopped; what it leaves behind is known once it is over. */
+/** Waits for a running failover to end: it cannot be aborted, and the resulting roles are known only afterwards. */
 async function failoverOver({ sentinels }: Nodes, masterName: string): Promise<void> {
   const over = async (): Promise<true | null> => {
     const busy = await Promise.all(sentinels.map((node) => failsOver(node, masterName).catch(() => false)));
     return busy.includes(true) ? null : true;
   };
-  // A failover that hangs ends by the Sentinels' own timeout, long after what waits here has waited long enough.
+  // Give up on a stuck failover: the Sentinels' own failover timeout is much longer than callers can wait.
   await until(over, { everyMs: 100, deadlineMs: failoverPatienceMs, what: 'the failover is over' }).catch(
     () => undefined,
   );
 }
 const failoverPatienceMs = 5_000;
 
-/** Only where most of the Sentinels name one that says so itself: they would do the same, some seconds later. */
+/** Resolves a split brain early, but only if a majority of Sentinels agrees on a node that itself reports being master. */
 async function demoteSecondMasters(nodes: Nodes, masterName: string): Promise<string[]> {
   const { sentinels } = nodes;
   await failoverOver(nodes, masterName);
@@ -113,7 +113,7 @@ async function demoteSecondMasters(nodes: Nodes, masterName: string): Promise<st
   return wrong.map((node) => `${node.member.name} follows ${right.member.name}`);
 }
 
-/** Those that say of themselves that they are; who does not answer says nothing. */
+/** Returns the nodes that report the master role. Nodes that do not answer are left out. */
 export async function mastersAmong(redis: readonly Node[]): Promise<readonly Node[]> {
   const roles = await Promise.all(
     redis.map(async (node) => ({ node, claim: await replicationOf(node).catch(ignoreSilence) })),

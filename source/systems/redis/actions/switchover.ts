@@ -22,34 +22,34 @@ const seenDeadlineMs = 15_000;
 const caughtUpDeadlineMs = 1_500;
 const promotedDeadlineMs = 4_000;
 const agreedDeadlineMs = 20_000;
-/** Ends by itself when we die; longer than what happens meanwhile may take. */
+/** The write pause expires by itself if paws-top dies. It is longer than the timeouts of the steps that run during it. */
 const pauseMs = 8_000;
 
 export type RedisSwitchover = {
   readonly access: readonly Access[];
-  /** As the Sentinels call it; left out: the only one that they watch. */
+  /** The master's name in Sentinel. Defaults to the only master that the Sentinels monitor. */
   readonly masterName?: string | null;
-  /** The replica to promote; null: the one that has most. */
+  /** The replica to promote; null selects the replica with the highest replication offset. */
   readonly candidate: string | null;
-  /** Waited for once a Sentinel prefers the candidate, before writes wait; where it rejects, nothing happens. */
+  /** Awaited after a Sentinel prefers the candidate and before writes are paused. A rejection cancels the switchover. */
   readonly before?: () => Promise<void>;
-  /** Aborted before writes wait: nothing happens. */
+  /** Cancels the switchover if it is aborted before writes are paused. */
   readonly signal?: AbortSignal;
-  /** `at`: monotonic ms. */
+  /** Progress callback; `at` is monotonic time in ms. */
   readonly onStep?: (step: { readonly at: number; readonly text: string }) => void;
 };
 
-/** `at`: when writes began to wait, epoch ms; before that, nobody could notice anything. */
+/** `at` is when writes were paused, in epoch ms. Clients are not affected before that time. */
 export type RedisSwitched = { readonly at: number; readonly text: string };
 
 /**
- * The planned switchover of a Redis behind Sentinels: writes wait at the old master until the new one has everything and
- * the old one follows it, so that there is one master throughout. A write that waited is then refused with READONLY.
- * Whatever fails, priorities are put back, and before the failover has begun writes wait no longer; after that `settleRedis`
- * has to follow, which knows who is master.
- *
- * Neither has it: SENTINEL FAILOVER leaves the old master writable for about 10 s, and Redis' own FAILOVER TO is fought by
- * the Sentinels. @throws StackError
+ * Performs a planned switchover of Redis with Sentinel. Writes are paused on the old master until the new master has
+ * caught up and the old one replicates from it, so only one master ever accepts writes. Paused writes then fail with
+ * READONLY.
+ * On failure, priorities are restored, and writes are unpaused if the failover has not begun. If it has begun, the
+ * caller must run `settleRedis`, which determines the current master.
+ * No built-in command does this: SENTINEL FAILOVER leaves the old master writable for about 10 s, and the Sentinels
+ * work against Redis' own FAILOVER TO. @throws StackError
  */
 export async function switchOverRedis({
   access,
@@ -92,7 +92,7 @@ type Plan = {
   readonly others: readonly Node[];
 };
 
-/** Who is master, and who is to be. @throws StackError `rejected` while that is not clear */
+/** Identifies the current master and the replica to promote. @throws StackError `rejected` if either is unclear */
 async function planFor(nodes: Nodes, named: string | null, candidate: string | null): Promise<Plan> {
   const masterName = named ?? (await watchedName(nodes.sentinels));
   const [masters, watched] = await Promise.all([mastersAmong(nodes.redis), watchedNodes(nodes, masterName)]);
@@ -119,8 +119,8 @@ async function planFor(nodes: Nodes, named: string | null, candidate: string | n
 }
 
 /**
- * Has the Sentinels prefer the target, and resolves with one that does. It needs only be one: the Sentinel that is asked
- * to fail over selects, and asks nobody.
+ * Sets replica priorities in favor of the target and resolves with a Sentinel that has noticed. One is enough: the
+ * Sentinel that receives SENTINEL FAILOVER selects the replica without consulting the others.
  */
 async function prefer(
   { redis, sentinels }: Nodes,
@@ -136,7 +136,7 @@ async function prefer(
       node: nodeAt(redis, replica),
     }));
     const wanted = seen.find((replica) => replica.node === target);
-    // Zero is never promoted, however low.
+    // The lowest priority wins, except that a replica with priority 0 is never promoted.
     const rivals = seen.filter((replica) => replica.node !== target && replica.priority > 0);
     if (wanted === undefined || wanted.priority === 0) return null;
     return rivals.every(({ priority }) => priority > wanted.priority) ? node : null;
@@ -146,7 +146,7 @@ async function prefer(
     const found = await Promise.all(sentinels.map((node) => willing(node).catch(() => null)));
     return found.find((node) => node !== null) ?? null;
   };
-  // A Sentinel may still tell what is no longer so: one that was about to forget it would choose another meanwhile.
+  // Check the nodes' own priorities first: a Sentinel with stale values could refresh them and select another replica.
   const ready = (await isPreferred(plan)) ? await anyWilling() : null;
   if (ready !== null) return ready;
 
@@ -160,7 +160,7 @@ async function prefer(
   return sentinel;
 }
 
-/** By what the nodes themselves are set to; who does not answer can't be promoted either. */
+/** Whether the priorities configured on the nodes favor the target. A node that does not answer cannot be promoted. */
 async function isPreferred({ target, others }: Plan): Promise<boolean> {
   const wanted = await priorityOf(target);
   const rivals = await Promise.all(others.map((node) => priorityOf(node).catch(() => 0)));
@@ -168,11 +168,11 @@ async function isPreferred({ target, others }: Plan): Promise<boolean> {
 }
 
 /**
- * From the pause of writes to their end, at the new master. Resolves with when it began, epoch ms.
+ * Pauses writes, promotes the target, demotes the old master and unpauses. Resolves with the start time in epoch ms.
  *
- * The old master follows as soon as the new one says that it is master, some 0.7 s before the Sentinel has noticed: a
- * second one that calls itself master is then never seen for longer than that takes, and writes wait less. Should the
- * Sentinel die in between, the others find a master that is a replica, and make good the failover that it began.
+ * The old master is demoted as soon as the target reports the master role, about 0.7 s before the Sentinel notices.
+ * This shortens both the period with two masters and the write pause. If the Sentinel dies in between, the other
+ * Sentinels find that their master is a replica and complete the failover.
  */
 async function change(plan: Plan, sentinel: Node, say: Say): Promise<number> {
   const { masterName, master, target } = plan;
@@ -182,15 +182,15 @@ async function change(plan: Plan, sentinel: Node, say: Say): Promise<number> {
     const at = Date.now();
     await master.session.ask(['client', 'pause', String(pauseMs), 'write']);
     say(`${master.member.name} lets writes wait`);
-    // What was acknowledged lies before this; later there are only pings.
+    // Every acknowledged write precedes this offset; only replication pings follow it.
     const { offset } = await replicationOf(master);
     const has = async () => ((await replicationOf(target)).offset >= offset ? true : null);
     await until(has, { everyMs: 10, deadlineMs: caughtUpDeadlineMs, what: `${target.member.name} has everything` });
     say(`${target.member.name} has everything, up to offset ${offset}`);
-    begun = true; // also where the answer does not come
+    begun = true; // even if the reply never arrives
     await sentinel.session.ask(['sentinel', 'failover', masterName]).catch((error: unknown) => {
       begun = !(error instanceof StackError && ['rejected', 'unauthorized'].includes(error.kind));
-      if (!begun) throw error; // else it may have heard: what comes of it tells
+      if (!begun) throw error; // otherwise it may have run; the poll below finds out
     });
     const leads = async () => ((await replicationOf(target)).role === 'master' ? true : null);
     await until(leads, { everyMs: 10, deadlineMs: promotedDeadlineMs, what: `${target.member.name} is promoted` });
@@ -200,16 +200,16 @@ async function change(plan: Plan, sentinel: Node, say: Say): Promise<number> {
     await release(master);
     return at;
   } catch (error) {
-    // The target may yet be promoted, and what the old master takes until it follows is lost: `settleRedis` sees to both.
+    // Once the failover has begun, stay paused: the old master's writes could be lost. `settleRedis` cleans up.
     if (!begun) {
-      await master.session.ask(['client', 'unpause']).catch(() => undefined); // ends by itself otherwise
+      await master.session.ask(['client', 'unpause']).catch(() => undefined); // expires anyway
       say(`${master.member.name} lets no write wait any more`);
     }
     throw error;
   }
 }
 
-/** The target as the Sentinel calls it, which is what others will be told to follow. */
+/** The target's address as the Sentinel knows it. The other nodes will replicate from this address. */
 async function addressOf({ masterName, target }: Plan, sentinel: Node): Promise<Address> {
   const seen = await replicasSeen(sentinel, masterName);
   const found = seen.find((replica) => nodeAt([target], replica) !== null);
@@ -219,15 +219,15 @@ async function addressOf({ masterName, target }: Plan, sentinel: Node): Promise<
 }
 
 /**
- * Answers the writes that waited, and then ends clients' connections, as a Sentinel does with each node whose role it
- * changes: so that clients look for the master anew. In this order, since a write whose connection ends may have happened.
+ * Unpauses writes, then disconnects clients so that they rediscover the master, as a Sentinel does after a role change.
+ * The order matters: a client that is disconnected first cannot know whether its write was applied.
  */
 async function release({ session }: Node): Promise<void> {
   await session.ask(['client', 'unpause']);
   await session.ask(['client', 'kill', 'type', 'normal', 'skipme', 'yes']);
 }
 
-/** Every Sentinel that answers names the new master, and both others follow it. */
+/** Waits until all responding Sentinels report the new master and all other responding nodes replicate from it. */
 async function agree(
   { redis, sentinels }: Nodes,
   { masterName, target, master, others }: Plan,

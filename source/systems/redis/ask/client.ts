@@ -8,17 +8,17 @@ import { tlsOptions } from '../../kit/tls.ts';
 export type Command = readonly [name: string, ...parameters: (string | Buffer)[]];
 
 export type RedisClient = Connection & {
-  /** Sends all commands in one write; a reply that is an error stays one, in its place. */
+  /** Sends all commands in one write. An error reply is returned as an `Error` at its command's position, not thrown. */
   send(commands: readonly Command[]): Promise<readonly (unknown | Error)[]>;
-  /** From then on nothing but PING can be sent. `onEnd`: no message comes any more. */
+  /** After subscribing, only PING can be sent. `onEnd` is called when the connection ends and messages stop. */
   subscribe(pattern: string, onMessage: (channel: string, message: string) => void, onEnd: () => void): Promise<void>;
-  /** When the server or the network has ended it. */
+  /** Calls the listener when the server or the network closes the connection. */
   onEnd(listener: () => void): void;
 };
 
 /**
- * One connection to one Redis or Sentinel, with everything off by which ioredis hides an outage: queueing, resending,
- * retrying, reconnecting. RESP2: nothing here needs more, and it costs no HELLO.
+ * Opens one connection to a Redis server or Sentinel. The ioredis features that would hide an outage (queueing,
+ * resending, retrying, reconnecting) are disabled. RESP2 is sufficient here and saves the HELLO command.
  */
 export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access, deadlineMs: number): RedisClient {
   let lastError: Error | null = null;
@@ -29,7 +29,7 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
     ...(tls ? { tls: tlsOptions(tls, endpoint) } : {}),
     protocol: 2,
     lazyConnect: true,
-    // Ours ends it before.
+    // Slightly longer than our own timeout, so that ours fires first.
     connectTimeout: deadlineMs + 50,
     disconnectTimeout: 0,
     enableOfflineQueue: false,
@@ -40,7 +40,7 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
     reconnectOnError: null,
     disableClientInfo: true,
   });
-  // ioredis rejects with "Connection is closed" whatever happened; the reason is only in this event.
+  // ioredis always rejects with "Connection is closed"; only this event carries the real cause.
   redis.on('error', (error: Error) => {
     lastError ??= error;
   });
@@ -49,7 +49,7 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
     const results = await redis.pipeline(commands.map((command) => [...command])).exec();
     return (results ?? []).map(([error, reply]) => error ?? reply);
   };
-  // By hand: ioredis sends the name before it may, and writes to the console when a password is given and none is wanted.
+  // Sent manually: ioredis sets the client name too early, and logs to the console if the server needs no password.
   const introduce = async () => {
     const { username, password } = credentials;
     const auth: Command[] =
@@ -89,13 +89,13 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
   };
 }
 
-/** Protected mode: said to whoever comes from elsewhere, before the connection is closed (redis src/networking.c, acceptCommonHandler). */
+/** Protected mode replies DENIED to remote clients and disconnects them (redis src/networking.c, acceptCommonHandler). */
 const isDenied = ({ message }: Error): boolean => /^-?DENIED/.test(message);
 
-/** Whether it is the server that said no, rather than the connection. */
+/** Whether the error is a reply from the server rather than a connection failure. */
 const isReply = (error: Error): boolean => error.name === 'ReplyError';
 
-/** Error replies and ioredis' own words as a StackError. */
+/** Converts Redis error replies and ioredis errors to a `StackError`. */
 export function explainRedis(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
   if (error instanceof Error && isDenied(error)) {
@@ -114,7 +114,7 @@ export function explainRedis(error: unknown, subject: string): StackError | null
   return socketFailure(subject, error);
 }
 
-/** The lines of an INFO answer. */
+/** Parses an INFO reply into its keys and values. */
 export function parseInfo(text: string): ReadonlyMap<string, string> {
   const lines = text.split('\r\n').filter((line) => line !== '' && !line.startsWith('#'));
   return new Map(

@@ -2,8 +2,8 @@ import type { RedisCluster } from '../../../base/usage.ts';
 import { parseInfo } from './client.ts';
 
 /**
- * What a node of a Redis Cluster says of it, from CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes):
- * `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`. null: it is none, or says nothing.
+ * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no
+ * cluster data. Node lines are `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`.
  */
 export function parseCluster(info: unknown, nodes: unknown): RedisCluster | null {
   const state = parseInfo(String(info)).get('cluster_state');
@@ -27,7 +27,7 @@ export function parseCluster(info: unknown, nodes: unknown): RedisCluster | null
   };
 }
 
-/** `5461-10922`, or one alone. */
+/** Counts the slots in a range such as `5461-10922`, or in a single slot number. */
 function lengthOf(range: string): number {
   const [from = 0, to = from] = range.split('-').map(Number);
   return to - from + 1;

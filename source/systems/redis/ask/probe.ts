@@ -8,13 +8,13 @@ import { type Command, explainRedis, openRedisClient, parseInfo } from './client
 import { parseCluster } from './cluster.ts';
 
 const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
-/** Valkey 8 says `server_mode` unless extended-redis-compatibility is on (src/server.c, genValkeyInfoString). */
+/** Valkey 8 reports `server_mode` unless extended-redis-compatibility is on (src/server.c, genValkeyInfoString). */
 const clusterMode = /^(redis|server)_mode:cluster/m;
 
-/** Asks one Redis for its INFO. Redis answers INFO while it loads its data, too. */
+/** Polls one Redis server with INFO, which Redis answers even while it is loading its data. */
 export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisClaim> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  // Redis takes several sections since 7.0; before, all of them or one.
+  // INFO accepts several sections since Redis 7.0; older versions return either one section or all of them.
   let takesSections = true;
 
   return keepConnection({
@@ -45,7 +45,7 @@ export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisC
   });
 }
 
-/** Rejects an INFO that has no role. */
+/** Parses an INFO reply. Throws if the reply contains no role. */
 export function parseRedisInfo(text: string, subject = 'redis'): RedisClaim {
   const info = parseInfo(text);
   const active = info.get('role') === 'active-replica';
@@ -53,14 +53,14 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisClaim {
   if (role !== 'master' && role !== 'slave') throw failure('garbage', subject, undefined, 'INFO without a role');
   const replica = role === 'slave';
   return {
-    // Valkey tells the Redis that it is like, too.
+    // Valkey also reports the Redis version it is compatible with, so its own version is checked first.
     version: info.get('valkey_version')?.replace(/^/, 'Valkey ') ?? info.get('redis_version') ?? '',
     runId: info.get('run_id') ?? '',
     role,
     ...(active ? { active } : {}),
     masterAddress: replica || active ? `${info.get('master_host') ?? ''}:${info.get('master_port') ?? ''}` : null,
     link: replica || active ? (info.get('master_link_status') ?? null) : null,
-    // All zeros: none.
+    // An ID of all zeros means that it is not set.
     replicationIds: ['master_replid', 'master_replid2'].flatMap(
       (name) => info.get(name)?.match(/^(?!0+$).+/)?.[0] ?? [],
     ),
@@ -77,7 +77,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisClaim {
   };
 }
 
-/** Redis compares what it uses without the buffers of replicas and of the append-only file (src/evict.c, getMaxmemoryState). */
+/** Detects a full memory or disk. Replica and AOF buffers do not count toward maxmemory (src/evict.c, getMaxmemoryState). */
 function fullBy(info: ReadonlyMap<string, string>): Pick<RedisClaim, 'full'> {
   const most = numberOf(info.get('maxmemory'));
   const used = numberOf(info.get('used_memory')) - numberOf(info.get('mem_not_counted_for_evict'));
@@ -85,16 +85,17 @@ function fullBy(info: ReadonlyMap<string, string>): Pick<RedisClaim, 'full'> {
   return info.get('aof_last_write_status') === 'err' ? { full: 'disk' } : {};
 }
 
-/** Whether a master says something that makes it refuse writes in some configurations, so that asking further is worth it. */
+/** Whether INFO shows a condition that blocks writes under some configurations, so that further queries are needed. */
 const mayRefuse = (info: string): boolean =>
   /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:)/m.test(info) || clusterMode.test(info);
 
 const refusalCommands: readonly Command[] = [['ping'], ['config', 'get', 'min-replicas-to-write'], ['cluster', 'info']];
 
 /**
- * After a failed snapshot PING is refused as every write is, unless stop-writes-on-bgsave-error is off; with too few
- * replicas that keep up writes alone are (src/server.c, processCommand; src/replication.c, checkGoodReplicasStatus).
- * A node of a Redis Cluster that lacks others refuses whatever has a key (src/cluster.c, CLUSTERDOWN).
+ * Determines why a master refuses writes. After a failed snapshot, PING fails like every write unless
+ * stop-writes-on-bgsave-error is off. With too few good replicas, only writes fail (src/server.c, processCommand;
+ * src/replication.c, checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c,
+ * CLUSTERDOWN).
  */
 export function refusalOf(text: string, [ping, config, cluster]: readonly unknown[]): Pick<RedisClaim, 'full'> {
   if (ping instanceof Error && /^MISCONF/.test(ping.message)) return { full: 'snapshot' };
@@ -104,7 +105,7 @@ export function refusalOf(text: string, [ping, config, cluster]: readonly unknow
   return good !== null && good < wanted ? { full: 'replicas' } : {};
 }
 
-/** Lines `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */
+/** Parses INFO lines such as `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */
 function replicasOf(info: ReadonlyMap<string, string>): RedisClaim['replicas'] {
   return [...info]
     .filter(([key]) => /^slave\d+$/.test(key))
@@ -119,7 +120,7 @@ function replicasOf(info: ReadonlyMap<string, string>): RedisClaim['replicas'] {
     });
 }
 
-/** Lines `db0:keys=12,expires=3,avg_ttl=0`. */
+/** Sums the key counts from INFO lines such as `db0:keys=12,expires=3,avg_ttl=0`. */
 const keysOf = (info: ReadonlyMap<string, string>): number =>
   [...info]
     .filter(([key]) => /^db\d+$/.test(key))

@@ -6,19 +6,19 @@ import { failure } from '../../kit/failures.ts';
 import type { Command, RedisClient } from './client.ts';
 
 export type RedisSession = {
-  /** The member in messages, `redis1 (127.0.0.1:6379)`. */
+  /** The member's label for use in messages, such as `redis1 (127.0.0.1:6379)`. */
   readonly subject: string;
   /**
-   * Replies of these commands, sent in one write. An error reply rejects, as does silence past the deadline; the
-   * connection is then dropped, and nothing is sent twice. @throws StackError
+   * Sends the commands in one write and resolves with their replies. Rejects on an error reply or a timeout. Any
+   * failure other than a rejected command drops the connection. Commands are never resent. @throws StackError
    */
   ask(...commands: readonly Command[]): Promise<readonly unknown[]>;
   close(): void;
 };
 
 /**
- * Talks to one Redis or Sentinel, over a connection that is opened when it is needed and again when it has died: a
- * Sentinel ends every client's connection to a node whose role it changes (redis src/sentinel.c, sentinelSendSlaveOf).
+ * Opens a session with one Redis server or Sentinel. It connects lazily and reconnects when needed, because a Sentinel
+ * disconnects all clients of a node whose role it changes (redis src/sentinel.c, sentinelSendSlaveOf).
  */
 export function openRedisSession(access: Access, deadlineMs: number): RedisSession {
   const subject = subjectOf(access.member.name, access.endpoint);

@@ -14,7 +14,7 @@ export const clients: Clients = {
   keys: openKeysProbe,
   refusals: openRefusalsProbe,
 
-  // A command that was refused stays the client's last, and Redis says itself which ones write.
+  // CLIENT LIST shows a client's last command even if it was refused. COMMAND INFO identifies the write commands.
   async writing(sessions, way) {
     const names = [...new Set(sessions.map(({ query }) => query))];
     if (names.length === 0) return [];

@@ -6,13 +6,13 @@ import type { LargeKey, Scanned } from '../../kit/sessions.ts';
 import type { Open } from '../../system.ts';
 import { probeOf, type Send } from './probe.ts';
 
-/** Redis answers nobody else meanwhile: so many take it a fraction of a millisecond. */
+/** Keys per SCAN call. Redis blocks other clients during the call, and this many keys take less than a millisecond. */
 const batch = '100';
 const kept = 100;
-/** One ask goes on for so long, and the next from there: who stops asking has stopped the scan. */
+/** Each poll scans for this long and the next poll resumes from there, so the scan stops when polling stops. */
 const turnMs = 900;
 
-/** The largest keys of a master, of all its databases. MEMORY USAGE estimates a collection from five of its elements. */
+/** Finds the largest keys in all databases of a master. MEMORY USAGE estimates a collection's size from five elements. */
 export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
   let databases: string[] | null = null;
   let cursor = '0';
@@ -22,14 +22,14 @@ export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
 
   async function begin(send: Send): Promise<string[]> {
     const info = String((await send([['info']]))[0]);
-    // A replica has the keys of its master.
+    // Skip replicas, which hold the same keys as their master.
     const spaces = /^role:slave/m.test(info) ? [] : [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
     total = spaces.reduce((sum, [, , keys]) => sum + Number(keys), 0);
     return spaces.map(([, database = '0']) => database);
   }
 
   async function step(send: Send, database: string): Promise<void> {
-    // As bytes, since a name need be no text.
+    // Read the names as bytes, because a key name may be binary.
     const [next, found] = listOf((await send([['scanBuffer', cursor, 'count', batch]]))[0]);
     const names = listOf(found).filter((name) => Buffer.isBuffer(name));
     const sizes = await send(names.map((name) => ['memory', 'usage', name]));
@@ -46,7 +46,7 @@ export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
         type: String(types[index]),
         bytes,
       }));
-      // SCAN may give a key twice.
+      // SCAN may return the same key twice.
       const all = new Map([...largest, ...added].map((key) => [key.id, key]));
       largest = [...all.values()].sort((a, b) => b.bytes - a.bytes).slice(0, kept);
     }

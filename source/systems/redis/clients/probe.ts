@@ -3,10 +3,10 @@ import { keepConnection, subjectOf } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
 import { type Command, explainRedis, openRedisClient } from '../ask/client.ts';
 
-/** Replies to commands that are sent in one write; rejects where one is an error. */
+/** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */
 export type Send = (commands: readonly Command[]) => Promise<readonly unknown[]>;
 
-/** Asks one Redis over a kept connection. */
+/** Creates a probe that queries one Redis server over a persistent connection. */
 export function probeOf<T>(
   access: Access,
   deadlineMs: number,

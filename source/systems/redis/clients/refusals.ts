@@ -5,7 +5,7 @@ import type { Open } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
 import { probeOf } from './probe.ts';
 
-/** Since it was started, or its statistics were reset. Errors are counted from Redis 6.2 on. */
+/** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
 export const openRefusalsProbe: Open<readonly Refusal[]> = (access, deadlineMs) => {
   let first: readonly Refusal[] | null = null;
   return probeOf(access, deadlineMs, async (send) => {

@@ -5,10 +5,10 @@ import type { Open } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
 import { probeOf } from './probe.ts';
 
-/** Redis makes the whole list at once, and answers nobody meanwhile: about 1 ms for so many. */
+/** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */
 const mostClients = 1_000;
 
-/** Clients of one Redis, but for ourselves, its Sentinels and who replicates. */
+/** Lists the clients of one Redis server, excluding paws-top, Sentinels and replication connections. */
 export const openRedisSessionsProbe: Open<readonly Session[]> = (access, deadlineMs) =>
   probeOf(access, deadlineMs, async (send, subject) => {
     const [info] = await send([['info', 'clients']]);
@@ -19,7 +19,7 @@ export const openRedisSessionsProbe: Open<readonly Session[]> = (access, deadlin
     return parseClients(String((await send([['client', 'list']]))[0]));
   });
 
-/** As its manual has CLIENT LIST; neither names nor users have spaces in them. */
+/** Parses CLIENT LIST output as documented by Redis. Client names and user names cannot contain spaces. */
 export const parseClients = (text: string): readonly Session[] =>
   text.split('\n').flatMap((line) => {
     const fields = new Map(
@@ -52,5 +52,5 @@ export const parseClients = (text: string): readonly Session[] =>
     ];
   });
 
-/** Flags of a replica and of a master (its manual, CLIENT LIST); names that Sentinels give themselves (src/sentinel.c). */
+/** Matches replicas and masters (CLIENT LIST flags S and M), Sentinels (named as in src/sentinel.c) and paws-top. */
 const isOwn = (name: string, flags: string): boolean => /[SM]/.test(flags) || /^(sentinel-|paws-top$)/.test(name);

@@ -8,7 +8,7 @@ import { probeOf } from './probe.ts';
 export const openSlowProbe: Open<readonly Slow[]> = (access, deadlineMs) =>
   probeOf(access, deadlineMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
 
-/** An entry is its id, epoch seconds, microseconds, the command's words, and the client's address and name. */
+/** A SLOWLOG entry holds: ID, time (epoch seconds), duration (microseconds), arguments, client address, client name. */
 export const parseSlowLog = (reply: unknown): readonly Slow[] =>
   listOf(reply).map((entry) => {
     const [id, at, took, words, address, name] = listOf(entry);

@@ -6,7 +6,7 @@ import { saidBy } from '../../patroni/doctor/checks-streams.ts';
 
 const replication = 'redis src/replication.c';
 
-/** Why a replica has no link to its master, by what it logs each time that it tries. */
+/** Causes of a broken replication link, recognized by the message that the replica logs on each attempt. */
 const linkCauses: readonly RestartCause[] = [
   {
     pattern: /Opening the temp file needed for MASTER <-> REPLICA synchronization: (.+)/,
@@ -34,20 +34,20 @@ const linkCauses: readonly RestartCause[] = [
   },
 ];
 
-/** Said once for each whole copy. */
+/** Logged once for each full resync. */
 const copied = /MASTER <-> REPLICA sync: Loading DB in memory/;
-/** Once is usual after a start, and a second time after a failover. */
+/** One full resync is normal after startup, and a second one after a failover. */
 const manyCopies = 3;
 const withinMs = 120_000;
 
-/** Whole copies of its master shortly before it said its last. */
+/** Returns the full resync messages logged within `withinMs` before the last log line. */
 function copiesIn(lines: readonly string[]): readonly string[] {
   const at = (line = ''): number => Date.parse(/\d+ \w{3} \d{4} [\d:.]+/.exec(line)?.[0] ?? '');
   const last = at(lines.at(-1));
   return lines.filter((line) => copied.test(line) && last - at(line) < withinMs);
 }
 
-/** Redis nodes whose password was changed, and replicas that follow nobody. */
+/** Checks for Redis nodes whose password was changed and for replicas that have no link to their master. */
 export const redisLinkChecks: readonly Check[] = [
   {
     id: 'redis.password',
@@ -69,12 +69,12 @@ export const redisLinkChecks: readonly Check[] = [
   },
 ];
 
-/** Without a password of our own (NOAUTH) nothing was changed: nobody told us one. */
+/** Finds nodes that reject our password. NOAUTH is ignored: it means that we have no password, not that it changed. */
 function refusing({ seen }: DoctorFacts): readonly Ailment[] {
   const master = seen?.report.redis?.master ?? null;
   return (seen?.snapshot.redis ?? []).flatMap(({ name, container, reading: { problem, value } }) => {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
-    // One that was never heard may have been master too.
+    // A node that has never answered may also have been the master.
     const replaced = master !== null && master !== name && value?.role !== 'slave';
     const beside = replaced ? `; if it was master before ${master}, what it still takes will be lost` : '';
     const text = `it wants another password than its container was started with${beside}`;
@@ -83,7 +83,7 @@ function refusing({ seen }: DoctorFacts): readonly Ailment[] {
   });
 }
 
-/** What was said before is over; one that is silent now may only be slow. */
+/** Marks a recovery, so earlier errors no longer apply. A replica that logged no error since then may just be slow. */
 const linked = /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
 
 function unfollowing({ seen, lastLines }: DoctorFacts): readonly Ailment[] {

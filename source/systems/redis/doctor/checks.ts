@@ -6,7 +6,7 @@ import type { RedisFacts } from './examined.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
 
-/** What is wrong with how the Redis nodes are set. */
+/** Doctor checks for the configuration of the Redis nodes. */
 export const redisChecks: readonly Check[] = [
   {
     id: 'redis.masterauth',
@@ -75,7 +75,7 @@ export const redisChecks: readonly Check[] = [
   },
 ];
 
-/** Without Sentinels only by hand. */
+/** Without Sentinels, roles change only through manual intervention. */
 const rolesChange = (facts: DoctorFacts): boolean => sizeOf(facts, 'sentinel') > 0;
 
 function withoutMasterauth(redis: readonly RedisFacts[], rolesChange: boolean): readonly Ailment[] {

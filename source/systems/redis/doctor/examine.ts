@@ -6,7 +6,7 @@ import { openRedisSession } from '../ask/session.ts';
 import { fieldsOfReply } from '../sentinel/probe.ts';
 import type { RedisFacts } from './examined.ts';
 
-/** None of them is a secret. */
+/** The settings to read. None of them is a secret. */
 const settings = [
   'appendfsync',
   'appendonly',
@@ -20,11 +20,11 @@ const settings = [
 ];
 const secrets = ['masterauth', 'requirepass'];
 
-/** One Redis, by CONFIG GET and INFO. Of a password only whether it is set leaves this function. @throws StackError */
+/** Reads a server's settings with CONFIG GET and INFO. Passwords are redacted to set or not set. @throws StackError */
 export async function readRedis(access: Access): Promise<RedisFacts> {
   const session = openRedisSession(access, askDeadlineMs);
   try {
-    // One by one: several names in one CONFIG GET came with Redis 7.
+    // One command per setting: CONFIG GET accepts several names only since Redis 7.
     const names = [...settings, ...secrets];
     const asked = names.map((name) => ['config', 'get', name] as const);
     const [info, ...replies] = await session.ask(['info', 'server'], ...asked);

@@ -2,7 +2,7 @@ import { byName } from '../../../base/topology.ts';
 import { type Breakable, heldFor, mended, newLeader, nothingToMend, only } from '../../kit/drills/breakable.ts';
 import { predictRedis } from './predict.ts';
 
-/** The old master is corrected at its next INFO, which a Sentinel asks for every 10 s (sentinel.c, SENTINEL_INFO_PERIOD). */
+/** The old master is demoted after the Sentinel's next INFO poll, sent every 10 s (sentinel.c, SENTINEL_INFO_PERIOD). */
 const twoMasters = 12_000;
 
 export const drills: Breakable = {

@@ -14,24 +14,24 @@ import {
 import { failure, messageOf, socketFailure } from '../../kit/failures.ts';
 import { type Command, explainRedis, openRedisClient, type RedisClient } from '../ask/client.ts';
 
-/** A removal reaches the replicas within milliseconds, unless one of them is being promoted. */
+/** A deletion reaches the replicas within milliseconds, unless one of them is being promoted. */
 const goneDeadlineMs = 2_000;
 const goneLookMs = 100;
 
-/** For leftovers of a run that nobody cleans up; far longer than any run. */
+/** Expiry of the ledger key in case a run is never cleaned up; much longer than any run. */
 const keptS = 86_400;
 
 /**
- * Refusals before a command is executed (server.c, processCommand): it had no effect. NOREPLICAS too: it is said when too
- * few replicas are linked, never after a wait.
+ * Errors raised before a command is executed (server.c, processCommand), so the write had no effect. This includes
+ * NOREPLICAS, which Redis returns up front when too few replicas are connected, never after waiting.
  */
 const refusals = /^(READONLY|NOREPLICAS|LOADING|MASTERDOWN|MISCONF|OOM|NOAUTH|NOPERM|BUSY)\b/;
 
-/** A run's ids as one set, since that is written in one command and read in one. */
+/** Stores a run's ledger IDs in one Redis set, so that each write and the final read take a single command. */
 export function openRedisStore(access: readonly Access[], run: string): LedgerStore {
   const key = `paws-top:ledger:${run}`;
 
-  /** Sends commands to a master over a connection of their own; null where the member is none. */
+  /** Sends commands to a member over a new connection. Returns null if the member is not a master. */
   const onMaster = async (
     way: Access,
     commands: readonly Command[],
@@ -47,7 +47,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
       client.close();
     }
   };
-  /** The first master that answers, in the order of members. */
+  /** Runs the commands on the first master that answers, trying the members in order. */
   const onAnyMaster = async (...commands: Command[]): Promise<readonly unknown[]> => {
     let last: unknown = null;
     for (const way of access) {
@@ -62,8 +62,8 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
   };
 
   /**
-   * Whether the key may come back from this member: it has it still, or follows nobody, as one does that is about to be
-   * promoted. false where it does not answer: what comes back as a replica takes its master's keys over.
+   * Whether the key could reappear from this member: it still has the key, or it is a disconnected replica that may be
+   * about to be promoted. False if it does not answer, because a returning replica resyncs from its master.
    */
   const mayKeep = async (way: Access): Promise<boolean> => {
     const client = openClient(way, choreDeadlineMs);
@@ -73,7 +73,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
       .finally(() => client.close());
   };
 
-  /** Where two say that they are masters, nothing tells here which of them stays one. */
+  /** Deletes the key on every master, because during a split brain it is unknown which one will remain master. */
   const unlinkOnMasters = async (): Promise<void> => {
     const asked = await Promise.allSettled(access.map((way) => onMaster(way, [['unlink', key]])));
     if (asked.some((one) => one.status === 'fulfilled' && one.value !== null)) return;
@@ -88,7 +88,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
     connect: (member) => openLine(wayTo(access, member), key),
     async prepare() {
       const [policy] = await onAnyMaster(['config', 'get', 'maxmemory-policy']);
-      // A key that expires is what volatile-* policies evict first, and an evicted id would look like a lost one.
+      // Set an expiry only under noeviction: volatile-* policies evict expiring keys, which would look like data loss.
       const expires = settingOf(policy) === 'noeviction';
       const mark: Command[] = expires ? [['expire', key, String(keptS)]] : [];
       await onAnyMaster(['sadd', key, began], ...mark);
@@ -128,7 +128,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
   };
 }
 
-/** Makes the key exist, so that it has its expiry before the first id. */
+/** Placeholder element that creates the key, so that its expiry is set before the first ID is written. */
 const began = 'began';
 
 export function openClient(way: Access, deadlineMs: number): RedisClient {
@@ -145,17 +145,17 @@ async function askMaster(client: RedisClient, commands: readonly Command[]): Pro
   return replies;
 }
 
-/** ROLE: `master`, `slave` or `sentinel` first; answered while loading too. */
+/** The ROLE reply starts with `master`, `slave` or `sentinel`. Redis answers ROLE even while it is loading data. */
 export async function isMaster(client: RedisClient): Promise<boolean> {
   const [role] = await client.send([['role']]);
   if (role instanceof Error) throw role;
   return Array.isArray(role) && role[0] === 'master';
 }
 
-/** `slave`, host, port, state: https://redis.io/docs/latest/commands/role/ */
+/** A replica's ROLE reply is `slave`, host, port, state: https://redis.io/docs/latest/commands/role/ */
 const isAstray = (role: unknown): boolean => Array.isArray(role) && role[0] === 'slave' && role[3] !== 'connected';
 
-/** The value in a CONFIG GET reply; null where it may not be asked. */
+/** Returns the value from a CONFIG GET reply, or null if the command was not permitted. */
 const settingOf = (reply: unknown): string | null => (Array.isArray(reply) ? String(reply[1] ?? '') : null);
 
 function openLine(way: Access, key: string): Line {
@@ -178,7 +178,7 @@ function openLine(way: Access, key: string): Line {
 export function classify(reply: unknown): Answer {
   const text = messageOf(reply);
   if (refusals.test(text)) return { outcome: 'failed', why: text, readOnly: /^READONLY/.test(text) };
-  // ioredis' own words for a command that it did not send, because there is no connection any more.
+  // ioredis reports this error for a command that it never sent because the connection was gone.
   if (/^Stream isn't writeable/.test(text)) return { outcome: 'failed', why: `not sent: ${text}`, readOnly: false };
   return { outcome: 'indeterminate', why: text };
 }

@@ -4,15 +4,15 @@ import { goesOn, mending, predictionOf, type Question, seconds, step } from '../
 import type { Fault, Prediction } from '../../kit/drills/types.ts';
 import { sentinelSettings } from '../sentinel/settings.ts';
 
-/** Sentinels ask the others once a second (sentinel.c, SENTINEL_ASK_PERIOD), and ping as often, or every down-after. ms */
+/** Sentinels query each other every second (sentinel.c, SENTINEL_ASK_PERIOD) and ping as often, or every down-after. */
 const askMs = 1000;
 const pingMs = 1000;
-/** And ask for INFO so often (SENTINEL_INFO_PERIOD). ms */
+/** Interval between a Sentinel's INFO polls (SENTINEL_INFO_PERIOD). */
 const infoMs = 10_000;
-/** A Sentinel's timer runs at least ten times a second. ms */
+/** Allowance for the Sentinel timer, which runs at least ten times a second. */
 const timerMs = 200;
 
-/** Writes to Redis through the Sentinels (redis src/sentinel.c). */
+/** Predicts the write downtime of Redis with Sentinel during a drill (based on redis src/sentinel.c). */
 export function predictRedis(question: Question): Prediction {
   const { broken, seen } = question;
   const master = broken.filter(({ system, name }) => system === 'redis' && name === seen.report.redis?.master);
@@ -44,7 +44,7 @@ export function predictRedis(question: Question): Prediction {
   return failover(fault, question);
 }
 
-/** The Sentinels lose sight of it. Cut from the replicas alone, it is still master. */
+/** Whether the fault hides the master from the Sentinels. A master cut off only from its replicas remains master. */
 const isFatal = (fault: Fault): boolean =>
   takesAway(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('sentinel'));
 
@@ -76,7 +76,7 @@ function failover(fault: Fault, { seen }: Question): Prediction {
   ]);
 }
 
-/** Whether a replica and a majority of the Sentinels are left. */
+/** Whether at least one replica and a majority of the Sentinels survive the faults. */
 function canElect({ broken, seen: { report } }: Question): boolean {
   const lostOf = (system: 'redis' | 'sentinel') =>
     broken.filter((one) => one.system === system && takesAway(one.fault)).length;

@@ -12,7 +12,7 @@ const base = { scope: 'cluster', system: 'sentinel', many: false, ask: null } as
 
 const masterNameOf = ({ report }: Seen): string | null => report.redis?.masterName ?? null;
 
-/** In the Sentinel's words. @throws StackError likewise, when it is not so */
+/** Returns the Sentinel's CKQUORUM reply. @throws StackError with the Sentinel's message if a failover is not possible */
 async function canFailOver(means: ActionMeans, name: string, masterName: string): Promise<string> {
   const ways = await means.access();
   const way = ways.find(({ member }) => member.system === 'sentinel' && member.name === name);

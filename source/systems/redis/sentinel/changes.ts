@@ -6,7 +6,7 @@ import { fact, type Mood, pairs, tell } from '../../kit/changes.ts';
 import type { Meaning } from '../../system.ts';
 import { disagreementOf } from './facts.ts';
 
-/** Whom the Sentinels hold to be down or master, and whether they can fail over. */
+/** Lists changes in the Sentinels' view of the master (identity, s_down, o_down) and in their ability to fail over. */
 export function sentinelChanges(old: SentinelReport, now: SentinelReport): Difference[] {
   const say = (level: Mood, text: string, subject: string | null = null) => tell('sentinel', level, text, subject);
   const changed = pairs(old.members, now.members).filter(({ is }) => is.reading === 'ok');
@@ -53,11 +53,11 @@ export function sentinelChanges(old: SentinelReport, now: SentinelReport): Diffe
   ];
 }
 
-/** What they say of a Redis is about that one. */
+/** Interprets a Sentinel fact for incident tracking. The s_down and o_down facts apply to Redis, not to Sentinel. */
 export function sentinelMeaning({ topic, value }: Fact): Meaning {
   if (topic === 'sentinel.master') return { elected: value !== null };
   if (!/^sentinel\.[so]down\./.test(topic)) return {};
-  // A master that they agree to be down may still call itself one.
+  // A master in o_down counts as not accepting writes, even if it still reports the master role.
   const gone = topic.startsWith('sentinel.odown.') && value === 'yes';
   return { of: 'redis', detected: value === 'yes', ...(gone ? { taken: false } : {}) };
 }

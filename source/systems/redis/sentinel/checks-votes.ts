@@ -5,7 +5,7 @@ import type { SentinelFacts } from './examined.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-/** What is wrong with how the Sentinels come to a decision. */
+/** Doctor checks for the Sentinels' quorum and voting configuration. */
 export const sentinelVoteChecks: readonly Check[] = [
   {
     id: 'sentinel.few',
@@ -61,7 +61,7 @@ export const sentinelVoteChecks: readonly Check[] = [
 type Monitored = SentinelFacts['monitors'][number];
 type View = Monitored & { readonly member: string };
 
-/** Who watches a master, by its name. */
+/** Groups the Sentinels' views by the name of the monitored master. */
 function byMaster(sentinel: readonly SentinelFacts[]): readonly (readonly [string, readonly View[]])[] {
   const views = sentinel.flatMap(({ member, monitors }) => monitors.map((monitored) => ({ ...monitored, member })));
   return Object.entries(Object.groupBy(views, ({ name }) => name)).map(([name, of]) => [name, of ?? []] as const);
@@ -81,7 +81,7 @@ function few(sentinel: readonly SentinelFacts[]): readonly Ailment[] {
 function evenVoters(sentinel: readonly SentinelFacts[]): readonly Ailment[] {
   return byMaster(sentinel).flatMap(([name, views]) => {
     const voters = mostVoters(views);
-    // Two are too few anyhow, and told as that.
+    // Two Sentinels are already reported as too few.
     if (voters % 2 === 1 || voters < 4) return [];
     const text = `${voters} Sentinels vote on ${name}: ${voters / 2 - 1} may be lost, as with ${voters - 1}`;
     return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS: num-other-sentinels' }];

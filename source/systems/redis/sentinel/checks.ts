@@ -8,14 +8,14 @@ import type { SentinelFacts } from './examined.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-/** A container that starts again is back before; a member that a profile left out is not. */
+/** A restarting container is back within this time; a member that a profile removed is not. */
 const longSilentMs = 120_000;
 const shortDownAfterMs = 1_000;
 const longDownAfterMs = 60_000;
-/** An election, the promotion and each replica's turn are given parts of the failover timeout (redis src/sentinel.c). */
+/** The election, the promotion and each replica's reconfiguration all use part of failover-timeout (redis src/sentinel.c). */
 const leastTimeouts = 3;
 
-/** What is wrong with how the Sentinels are set, and with what they believe. */
+/** Doctor checks for the Sentinels' configuration and for their view of the cluster. */
 export const sentinelChecks: readonly Check[] = [
   {
     id: 'sentinel.host-names',
@@ -91,7 +91,7 @@ export const sentinelChecks: readonly Check[] = [
   },
 ];
 
-/** One that takes names and tells addresses has them resolved once, when it starts: its own file then has addresses. */
+/** Also warns on resolve-hostnames alone: such a Sentinel resolves names once at startup, then saves only the addresses. */
 function hostNames(sentinel: SentinelFacts): readonly Ailment[] {
   const { member, monitors, announceHostnames, resolveHostnames } = sentinel;
   const named = monitors.filter(({ host }) => isIP(host) === 0);

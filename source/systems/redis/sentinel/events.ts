@@ -9,25 +9,25 @@ export type SentinelEvent = NonNullable<Push['event']>;
 type Flag = 'sdown' | 'odown';
 const signs: Readonly<Record<Flag, string>> = { sdown: 's_down', odown: 'o_down' };
 
-/** What the Sentinels say of one master. */
+/** The Sentinels' combined view of one monitored master. */
 type Group = {
-  /** By Sentinel, whom it names as master, of those who have said so since the last change; and the epoch of its configuration. */
+  /** By Sentinel: the master it has reported since the last master change, and (`epochs`) its configuration epoch. */
   readonly views: Map<string, string>;
   readonly epochs: Map<string, number>;
-  /** The master as told last. */
+  /** The master named in the last emitted event. */
   agreed: string | null;
   split: string | null;
 };
 
 /**
- * What several Sentinels say of their masters, as events: what they say alike is one, what they say otherwise is told as that.
- * Formats: redis docs/management/sentinel.md, "Pub/sub messages". `redis` is asked for each time, since members come and go.
+ * Turns the messages of several Sentinels into events, merging duplicates and reporting disagreements. `redis` is a
+ * function because members come and go. Formats: redis docs/management/sentinel.md, "Pub/sub messages".
  */
 export function sentinelReader(redis: () => readonly Member[]) {
-  /** By the name that the Sentinels have for the master. */
+  /** Keyed by the master's name in Sentinel. */
   const groups = new Map<string, Group>();
   const flagged: Readonly<Record<Flag, Map<string, Set<string>>>> = { sdown: new Map(), odown: new Map() };
-  /** Topics of the flags that were told last to be set. */
+  /** Topics of the s_down and o_down flags that were last reported as set. */
   const standing = new Set<string>();
   const topicOf = (flag: Flag, master: string) => `sentinel.${flag}.${master}`;
 
@@ -41,7 +41,7 @@ export function sentinelReader(redis: () => readonly Member[]) {
   const say = (by: string | null, level: SentinelEvent['level'], text: string, subject: string | null) =>
     ({ source: 'sentinel', by, level, text, subject }) as const;
 
-  /** Whether they disagree, where that has changed. */
+  /** Returns an event if the Sentinels started or stopped disagreeing, or now disagree differently. */
   function agreement(group: Group, by: string): readonly SentinelEvent[] {
     const now = disagreementOf([...group.views]);
     if (now === group.split) return [];
@@ -53,7 +53,7 @@ export function sentinelReader(redis: () => readonly Member[]) {
 
   function becomesMaster(group: Group, by: string, from: string | null, to: string): SentinelEvent {
     group.agreed = to;
-    // The others are to follow, and no less agreed for taking a moment.
+    // Drop the outdated views: the other Sentinels need a moment to catch up, which is not a disagreement.
     for (const [name, master] of [...group.views]) if (master !== to) group.views.delete(name);
     for (const flag of ['sdown', 'odown'] as const) {
       flagged[flag].delete(to);
@@ -72,12 +72,12 @@ export function sentinelReader(redis: () => readonly Member[]) {
     const { agreed } = group;
     group.views.set(by, to);
     if (to === agreed) return group.split === null ? [] : agreement(group, by);
-    // Who comes from another master than the one that is agreed on tells another story, not the next one.
+    // A switch from a master other than the agreed one is a disagreement, not the next failover.
     if (agreed !== null && from !== agreed) return agreement(group, by);
     return [becomesMaster(group, by, from, to)];
   }
 
-  /** The first who holds a master to be down is told, and that the last does not any more. */
+  /** Returns an event when the first Sentinel flags a master as down and when the last one clears the flag. */
   function opinion(by: string, flag: Flag, master: string): readonly SentinelEvent[] {
     const topic = topicOf(flag, master);
     const set = (flagged[flag].get(master)?.size ?? 0) > 0;
@@ -135,15 +135,15 @@ export function sentinelReader(redis: () => readonly Member[]) {
       const said = channel.startsWith('-failover-abort') ? ofMaster[channel]?.(subject) : undefined;
       return said === undefined ? [] : [say(by, 'warning', said, subject)];
     },
-    /** What a Sentinel holds when it is listened to for the first time. */
+    /** Records a Sentinel's state on the first subscription, without emitting events. */
     seed(by: string, masters: readonly SentinelMaster[]): void {
       for (const master of masters) {
         const view = takeView(by, master);
         groupOf(master.name).agreed ??= view;
-        if (view !== null) for (const flag of ['sdown', 'odown'] as const) opinion(by, flag, view); // how it was before
+        if (view !== null) for (const flag of ['sdown', 'odown'] as const) opinion(by, flag, view); // baseline
       }
     },
-    /** It is not listened to: what it holds is not known. */
+    /** Clears a Sentinel's flags when its subscription is lost, because its state is then unknown. */
     lost(by: string): void {
       for (const flag of ['sdown', 'odown'] as const) for (const who of flagged[flag].values()) who.delete(by);
     },
@@ -155,8 +155,8 @@ export function sentinelReader(redis: () => readonly Member[]) {
       }
     },
     /**
-     * What it holds now that it is listened to again, against what was known. `covered`: another one was listened to all
-     * the while, so that nothing can be missing.
+     * Compares a Sentinel's state after resubscribing with the last known state. `covered` means that another Sentinel
+     * stayed subscribed throughout, so no event can have been missed.
      */
     compare(by: string, masters: readonly SentinelMaster[], covered: boolean): readonly SentinelEvent[] {
       const again = `${by} is listened to again`;

@@ -10,7 +10,7 @@ import { fieldsOfReply } from './probe.ts';
 
 type Monitored = SentinelFacts['monitors'][number];
 
-/** One Sentinel, with what its own file tells: whether it has a password for a master it keeps to itself. @throws StackError */
+/** Reads a Sentinel's settings, and its config file, which is the only place that shows auth-pass. @throws StackError */
 export async function readSentinel(
   { access, details, engine }: ExaminedMember,
   unread: Unread,
@@ -39,7 +39,7 @@ export async function readSentinel(
   }
 }
 
-/** `SENTINEL CONFIG GET` came with 6.2; with a pattern of `*` it would tell passwords too. */
+/** `SENTINEL CONFIG GET` needs Redis 6.2. The settings are queried by name, because `*` would also return passwords. */
 async function readHostnames(
   session: RedisSession,
 ): Promise<Pick<SentinelFacts, 'announceHostnames' | 'resolveHostnames'>> {
@@ -74,14 +74,14 @@ function silentOf(kind: 'replica' | 'sentinel', reply: unknown): Monitored['sile
   });
 }
 
-/** Sentinel writes what it is told by SENTINEL SET into its file at once, and tells passwords by no other way. */
+/** Checks the config file: Sentinel saves SENTINEL SET changes there immediately, and no command reveals the password. */
 function hasAuthPass(text: string | null, master: string): boolean | null {
   if (text === null) return null;
   const names = [...text.matchAll(/^\s*sentinel\s+auth-pass\s+"?([^\s"]+)"?\s+\S/gim)].map((match) => match[1]);
   return names.includes(master);
 }
 
-/** Where a file lies: the mount whose place is the longest beginning of its path. */
+/** Determines how the config file is stored, from the mount whose destination is the longest prefix of its path. */
 function placeOf(
   file: string | null,
   mounts: ContainerDetails['mounts'],
@@ -90,7 +90,7 @@ function placeOf(
   const around = mounts
     .filter(({ destination }) => file === destination || file.startsWith(`${destination.replace(/\/$/, '')}/`))
     .toSorted((a, b) => b.destination.length - a.destination.length)[0];
-  // One without a name stays behind when the container is removed, and the next one gets another.
+  // An anonymous volume does not count: a recreated container gets a new one.
   const isNamed = around?.type === 'volume' && !/^[0-9a-f]{64}$/.test(around.name ?? '');
   return { configKept: isNamed || around?.type === 'bind', configMountedAlone: around?.destination === file };
 }

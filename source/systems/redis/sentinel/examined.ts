@@ -1,13 +1,13 @@
-/** What only the doctor reads of a member. */
+/** Details of a Sentinel that only the doctor reads. */
 export type SentinelFacts = {
   readonly member: string;
-  /** INFO server: where its configuration lies; null: none. */
+  /** Path of the config file according to INFO server; null if there is none. */
   readonly configFile: string | null;
-  /** Whether that lies on a volume with a name, or in a folder of the machine. */
+  /** Whether the config file is on a named volume or a bind mount, and so outlives the container. */
   readonly configKept: boolean | null;
-  /** It is mounted by itself, without the folder that it lies in. */
+  /** Whether the config file is mounted as a single file rather than through its directory. */
   readonly configMountedAlone: boolean;
-  /** As monitored: `redis1`, `172.28.3.1`. */
+  /** The monitored masters. `host` is the name or address in use, such as `redis1` or `172.28.3.1`. */
   readonly monitors: readonly {
     readonly name: string;
     readonly host: string;
@@ -16,14 +16,14 @@ export type SentinelFacts = {
     readonly downAfterMs: number;
     readonly failoverTimeoutMs: number;
     readonly authPassSet: boolean | null;
-    /** Replicas and other Sentinels that it knows and that do not answer it, and for how long. */
+    /** Known replicas and Sentinels that this Sentinel has flagged as s_down, with the duration. */
     readonly silent: readonly {
       readonly kind: 'replica' | 'sentinel';
       readonly address: string;
       readonly ms: number;
     }[];
   }[];
-  /** Whether it tells names instead of addresses, and whether it takes them. */
+  /** The announce-hostnames and resolve-hostnames settings; null if they could not be read. */
   readonly announceHostnames: boolean | null;
   readonly resolveHostnames: boolean | null;
 };

@@ -2,7 +2,7 @@ import type { Fact } from '../../../base/events.ts';
 import { list } from '../../../base/format.ts';
 import { mostNamed } from '../../../base/members.ts';
 
-/** Who of the Sentinels names another master than the others, in words; null: they agree, or none says anything. */
+/** Describes which Sentinels name a different master than the rest. Returns null if they agree or there are no views. */
 export function disagreementOf(views: readonly (readonly [sentinel: string, master: string])[]): string | null {
   const camps = Map.groupBy(views, ([, master]) => master);
   if (camps.size < 2) return null;
@@ -17,6 +17,6 @@ export function disagreementOf(views: readonly (readonly [sentinel: string, mast
   return `${said.join(', ')}, ${rest} ${agreed}`;
 }
 
-/** What else is known when somebody has become master: nobody holds it to be down any more. */
+/** The facts implied by a promotion: the new master is no longer flagged as s_down or o_down. */
 export const newMaster = (master: string): readonly Fact[] =>
   ['sdown', 'odown'].map((flag) => ({ topic: `sentinel.${flag}.${master}`, value: 'no' }));

@@ -6,26 +6,26 @@ import { openRedisSession, type RedisSession } from '../ask/session.ts';
 const deadlineMs = 1_000;
 
 /**
- * SENTINEL FAILOVER at the first Sentinel that answers; it needs nobody's agreement. Resolves with a sentence once the
- * Sentinel has begun. @throws StackError with its words: INPROG, NOGOODSLAVE
+ * Sends SENTINEL FAILOVER to the first Sentinel that answers; no quorum is needed. Resolves with a message once the
+ * failover has begun. @throws StackError with the Sentinel's error, such as INPROG or NOGOODSLAVE
  */
 export async function failOverSentinel({
   access,
   masterName,
 }: {
   readonly access: readonly Access[];
-  /** null: the one that it watches. */
+  /** null selects the only master that the Sentinel monitors. */
   readonly masterName: string | null;
 }): Promise<string> {
   let last: unknown = new StackError('unreachable', 'no Sentinel is known');
   for (const way of access.filter(({ member }) => member.system === 'sentinel')) {
     const session = openRedisSession(way, deadlineMs);
     try {
-      const name = masterName ?? (await onlyMaster(session)); // and so it has answered
+      const name = masterName ?? (await onlyMaster(session)); // also shows that it is reachable
       await session.ask(['sentinel', 'failover', name]);
       return `${way.member.name} fails ${name} over`;
     } catch (error) {
-      // Only what certainly was not begun is tried at the next one.
+      // Try the next Sentinel only after a connection or authentication failure, not after a rejection.
       if (!(error instanceof StackError) || error.kind === 'rejected') throw error;
       last = error;
     } finally {
@@ -35,7 +35,7 @@ export async function failOverSentinel({
   throw last;
 }
 
-/** The name of the one master that a Sentinel watches. @throws StackError when there are several, or none */
+/** Returns the name of the only master that a Sentinel monitors. @throws StackError if there are several or none */
 export async function onlyMaster(session: RedisSession): Promise<string> {
   const [masters] = await session.ask(['sentinel', 'masters']);
   const names = (Array.isArray(masters) ? masters : []).map((fields: unknown) =>

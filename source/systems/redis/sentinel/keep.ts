@@ -10,16 +10,16 @@ import { keepListening } from './watch.ts';
 
 const deadlineMs = 1_000;
 const pingEveryMs = 5_000;
-/** A Sentinel that has just come back may not answer at once. */
+/** A Sentinel that has just restarted may not answer immediately. */
 const againMs = 1_000;
 
 type Open = { readonly key: string; readonly closing: AbortController; since: number | null };
 
-/** Listens to every Sentinel that `follow` names, for as long as it is not closed; what they say alike is told once. */
+/** Stays subscribed to every Sentinel passed to `follow` until closed. Duplicate events are emitted only once. */
 export function keepSentinels(tell: (push: Push) => void) {
   let access: readonly Access[] = [];
   const open = new Map<string, Open>();
-  /** Sentinels that have been listened to before: what comes next is their return. */
+  /** Sentinels that were subscribed to before, so that their next subscription is a reconnection. */
   const met = new Set<string>();
   const lostAt = new Map<string, number>();
   const redis = () => access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);
@@ -32,7 +32,7 @@ export function keepSentinels(tell: (push: Push) => void) {
     }
   }
 
-  /** After the subscription stands, over a connection of its own: so nothing falls between the two. */
+  /** Reads the current state over a separate connection. Called after subscribing, so that no change is missed. */
   async function mastersOf(way: Access): Promise<readonly SentinelMaster[]> {
     if (way.endpoint === null) return [];
     const client = openRedisClient(way.endpoint, way, deadlineMs);
@@ -54,7 +54,7 @@ export function keepSentinels(tell: (push: Push) => void) {
     const since = performance.now();
     entry.since = since;
     let masters: readonly SentinelMaster[] | null = null;
-    // Lost once more meanwhile, it is its next return that tells.
+    // If the subscription is lost again in the meantime, the next reconnection does the comparison.
     const stands = () => entry.since === since && !entry.closing.signal.aborted;
     while (masters === null) {
       masters = await mastersOf(way).catch(() => null);

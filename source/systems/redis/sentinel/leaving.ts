@@ -1,9 +1,9 @@
 import { list } from '../../../base/format.ts';
 import type { Leaving } from '../../kit/actions/leaving.ts';
 
-/** Sentinels that stay while Redis nodes or other Sentinels leave would count those as down for ever. */
+/** When Redis nodes or Sentinels are removed, the remaining Sentinels must be reset, or they count them as down forever. */
 export const sentinelLeaving: Leaving = {
-  /** Clients that ask Sentinels have to be told otherwise. */
+  /** Clients that find the master through Sentinel must be reconfigured when the Sentinels are removed. */
   effects(_seen, { leave, come, left }) {
     if (leave && left === 0) return ['no Sentinel is left to ask for the master: clients go to Redis itself'];
     return come ? ['Sentinels tell the master again, and replace it when it dies'] : [];

@@ -4,12 +4,12 @@ import type { Member } from '../../../base/topology.ts';
 
 export type SentinelMessage = { readonly channel: string; readonly message: string };
 export type Meaning = Pick<Push, 'kind' | 'text' | 'leader'>;
-/** Who is who: Redis members by address, Sentinels by the id that they vote with. */
+/** Resolves names: Redis members by address, and Sentinels by the ID that they use in votes. */
 export type Known = { readonly redis: readonly Member[]; readonly sentinels: ReadonlyMap<string, string> };
 
 /**
- * The words of a message, and the address that it speaks of; of `+switch-master`, which is `NAME OLD-IP OLD-PORT NEW-IP
- * NEW-PORT`, the new one, and `from`; of others, `KIND NAME IP PORT …`.
+ * Splits a message into tokens and extracts the address it refers to. Most messages are `KIND NAME IP PORT …`. For
+ * `+switch-master` (`NAME OLD-IP OLD-PORT NEW-IP NEW-PORT`), `address` is the new master and `from` the old one.
  */
 export function partsOf({ channel, message }: SentinelMessage) {
   const words = message.split(' ');
@@ -21,8 +21,8 @@ export function partsOf({ channel, message }: SentinelMessage) {
 }
 
 /**
- * What a Sentinel's message says, or null where it is not worth a line. Formats: redis src/sentinel.c, sentinelEvent and
- * docs/management/sentinel.md, "Pub/sub messages".
+ * Interprets a Sentinel's pub/sub message; returns null if it is not worth logging. Formats: redis src/sentinel.c,
+ * sentinelEvent and docs/management/sentinel.md, "Pub/sub messages".
  */
 export function readMessage(said: SentinelMessage, known: Known): Meaning | null {
   const { channel } = said;
@@ -31,7 +31,7 @@ export function readMessage(said: SentinelMessage, known: Known): Meaning | null
   const nameAt = (place: string) => memberAt(known.redis, place)?.name ?? place;
   const subject = nameAt(address);
   const note = (text: string): Meaning => ({ kind: 'note', text });
-  /** The same Sentinels may watch other masters too: what happens to those is no moment of ours. */
+  /** The Sentinels may also monitor masters outside this stack; events about those are reduced to plain notes. */
   const mine = (meaning: Meaning): Meaning => (memberAt(known.redis, address) === null ? note(meaning.text) : meaning);
 
   if (channel === '+switch-master') {
@@ -66,7 +66,7 @@ export function readMessage(said: SentinelMessage, known: Known): Meaning | null
   return null;
 }
 
-/** `… #quorum 2/2`. */
+/** Reads the vote count from a message that ends in `#quorum 2/2`. */
 const quorumOf = (words: readonly string[]): string => `${words.at(-1) ?? ''} votes`;
 
 type Say = (subject: string) => string;
@@ -98,7 +98,7 @@ const ofReplica: Readonly<Record<string, Say>> = {
 
 const memoryMs = 10_000;
 
-/** Whether to tell it: what one Sentinel says after another, within 10 s, was told already; the same one again is news. */
+/** Returns a filter that drops a message already sent by another Sentinel within 10 s. Repeats from one Sentinel pass. */
 export function onceForAll(): (sentinel: string, words: string, at: number) => boolean {
   const told = new Map<string, { readonly at: number; readonly by: Set<string> }>();
   return (sentinel, words, at) => {

@@ -9,13 +9,13 @@ import { type Command, explainRedis, openRedisClient, parseInfo, type RedisClien
 const usableEveryMs = 5000;
 
 type Usable = SentinelMaster['usable'];
-/** What a Sentinel knows around one master. */
+/** The replicas and other Sentinels that a Sentinel knows for one master. */
 type Surroundings = Pick<SentinelMaster, 'replicas' | 'sentinels'>;
 
 /**
- * Asks one Sentinel, in one round trip, for its masters and for the replicas and Sentinels of those it named the time
- * before; in a second one for those of a new master. CKQUORUM is asked every 5 s, at once for a new master, and each time
- * while its last answer was no.
+ * Polls one Sentinel. One round trip fetches its masters and the peers of the masters known from the last poll; a
+ * second one fetches the peers of any new master. CKQUORUM runs every 5 s, immediately for a new master, and on every
+ * poll while it is failing.
  */
 export function openSentinelProbe(access: Access, deadlineMs: number): Probe<SentinelClaim> {
   const subject = subjectOf(access.member.name, access.endpoint);
@@ -23,7 +23,7 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
   let known: readonly string[] = [];
   let usableAt = 0;
 
-  /** Replicas, Sentinels and CKQUORUM of these masters, as commands and as a reader of their replies. */
+  /** Builds the REPLICAS, SENTINELS and optional CKQUORUM commands for these masters, and a parser for the replies. */
   const around = (names: readonly string[], withUsable: boolean) => {
     const each = withUsable ? 3 : 2;
     const commands = names.flatMap((name): Command[] => [
@@ -82,7 +82,7 @@ const basics: readonly Command[] = [
   ['sentinel', 'masters'],
 ];
 
-/** MYID, INFO sentinel and SENTINEL MASTERS; without what surrounds each master. */
+/** Parses MYID, INFO sentinel and SENTINEL MASTERS. Each master's replicas and Sentinels are left empty. */
 export function parseSentinel(id: unknown, info: unknown, masters: unknown, subject = 'sentinel'): SentinelClaim {
   if (masters instanceof Error) throw masters;
   if (info instanceof Error) throw info;
@@ -121,13 +121,13 @@ function parsePeer(reply: unknown): SentinelPeer {
   return { address: `${textOf(fields.ip)}:${textOf(fields.port)}`, flags, sdown: flags.includes('s_down') };
 }
 
-/** CKQUORUM says `OK 3 usable Sentinels. …`, or as an error `NOQUORUM 1 usable Sentinels. …`. */
+/** CKQUORUM replies `OK 3 usable Sentinels. …`, or with the error `NOQUORUM 1 usable Sentinels. …`. */
 export function parseUsable(reply: unknown): Usable {
   if (reply === undefined) return null;
   return reply instanceof Error ? { ok: false, text: reply.message } : { ok: true, text: textOf(reply) };
 }
 
-/** RESP2 gives a flat list of names and values, RESP3 a map. */
+/** Converts a reply to an object. RESP2 returns a flat list of names and values; RESP3 returns a map. */
 export function fieldsOfReply(reply: unknown): Fields {
   if (reply instanceof Map) return Object.fromEntries(reply);
   if (isFields(reply)) return reply;

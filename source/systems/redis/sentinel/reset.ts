@@ -9,13 +9,13 @@ import { mastersAmong } from '../actions/settle.ts';
 import { onlyMaster } from './failover.ts';
 import { fieldsOfReply } from './probe.ts';
 
-/** After a reset it asks the master at once, and hears of the others by their greetings every 2 s. */
+/** After a reset, a Sentinel queries the master at once and rediscovers its peers from their hello messages every 2 s. */
 const againDeadlineMs = 20_000;
 
 /**
- * Has every Sentinel that answers forget all but the master, one after the other, each only once the one before sees the
- * same master, its replicas and the other Sentinels again. Resolves with their names. @throws StackError where the Sentinels
- * do not agree on a master that says so itself, and when it is stopped: who was not reset
+ * Runs SENTINEL RESET on each responding Sentinel in turn, waiting until it has rediscovered the master, the replicas
+ * and its peers. Resolves with their names.
+ * @throws StackError if the Sentinels name no node that reports being master, or if aborted (lists those not reset)
  */
 export async function resetSentinels(
   means: Pick<ActionMeans, 'access'>,

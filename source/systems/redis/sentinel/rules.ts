@@ -10,22 +10,22 @@ import type { Probed, Snapshot } from '../../../stack/snapshot.ts';
 
 type Redis = Probed<RedisClaim>;
 type Node = Present<Probed<SentinelClaim>>;
-/** What one Sentinel says of the master that the stack is about. */
+/** One Sentinel's view of this stack's master. */
 type View = { readonly node: Node; readonly master: SentinelMaster | null; readonly seen: string | null };
 
-/** What the Sentinels hold in common; Redis's verdict is built on it. */
+/** The Sentinels' consensus, on which the Redis verdict is based. */
 export type SentinelView = {
   readonly masterName: string | null;
-  /** Member name or bare address of the master that most of those who answer name. */
+  /** Member name or plain address of the master named by most of the responding Sentinels. */
   readonly master: string | null;
-  /** A majority that can act exists. */
+  /** Whether enough Sentinels are available to run a failover. */
   readonly canElect: boolean;
   readonly odown: boolean;
-  /** They agree that it is down, and nobody fails it over: when they try again at the latest, ms; null: it is not so. */
+  /** If the master is o_down and no failover is running, the longest wait in ms until the next attempt; otherwise null. */
   readonly againMs: number | null;
 };
 
-/** The Sentinels' report, what they hold in common, and the reasons for their verdict; null when there are none. */
+/** Builds the Sentinel report, the consensus and the reasons for the verdict. Returns null if there are no Sentinels. */
 export function assessSentinel(
   snapshot: Snapshot,
 ): { report: SentinelReport; view: SentinelView; reasons: readonly Reason[] } | null {
@@ -71,12 +71,12 @@ export function assessSentinel(
   const odown = current.some((view) => view.seen === master && view.master?.odown === true);
   const failing = current.some((view) => view.master?.failoverInProgress === true);
   const timeouts = current.flatMap((view) => view.master?.failoverTimeoutMs ?? []);
-  // After a failover that came to nothing they wait for twice the timeout (sentinel.c, sentinelStartFailoverIfNeeded).
+  // After a failed failover, Sentinels wait for twice the timeout (sentinel.c, sentinelStartFailoverIfNeeded).
   const againMs = odown && !failing && timeouts.length > 0 ? 2 * Math.max(...timeouts) : null;
   return { report, view: { masterName, master, canElect: able.length >= enough, odown, againMs }, reasons };
 }
 
-/** The name of the monitored master: the one most Sentinels know; several at once: one whose address is a member here. */
+/** The master name that most Sentinels monitor, preferring masters whose address belongs to a member of this stack. */
 function commonMaster(nodes: readonly Node[], redis: readonly Redis[]): string | null {
   const masters = nodes.flatMap((node) => node.reading.value?.masters ?? []);
   const ours = masters.filter((master) => memberAt(redis, master.address) !== null);
@@ -88,7 +88,7 @@ function viewOf(node: Node, masterName: string | null, redis: readonly Redis[]):
   return { node, master, seen: master === null ? null : (memberAt(redis, master.address)?.name ?? master.address) };
 }
 
-/** Certain: too many are out, or too many of those that answer cannot act. */
+/** Whether the quorum is definitely lost: too many Sentinels are down, or too many responding ones cannot act. */
 function isLost(nodes: readonly Node[], able: number, size: number, enough: number): boolean {
   const unable = nodes.filter((node) => isOut(node) || node.claim?.tilt === true).length;
   if (size - unable < enough) return true;
@@ -108,7 +108,7 @@ function disagreement(current: readonly View[]): readonly Reason[] {
   return [because('sentinel', 'degraded', null, `Sentinels disagree on the master: ${told.join('; ')}`)];
 }
 
-/** What the Sentinels that answer say of the master, and of themselves. */
+/** Reports problems with the master or with the Sentinels themselves, according to the responding Sentinels. */
 function masterReasons(current: readonly View[], master: string | null, redis: readonly Redis[]): readonly Reason[] {
   const names = (test: (view: View) => boolean) => current.filter(test).map((view) => view.node.name);
   const tilted = names((view) => view.node.claim?.tilt === true);
@@ -139,7 +139,7 @@ function masterReasons(current: readonly View[], master: string | null, redis: r
   ];
 }
 
-/** Sentinels that do not know all the others, and replicas they cannot reach although those answer here. */
+/** Reports Sentinels that do not know all their peers, and replicas that we can reach but a Sentinel cannot. */
 function peerReasons(current: readonly View[], size: number, redis: readonly Redis[]): readonly Reason[] {
   const unaware = current.flatMap(({ node, master }) => {
     const knows = master?.sentinels.length ?? size - 1;
@@ -168,8 +168,8 @@ function peerReasons(current: readonly View[], size: number, redis: readonly Red
 }
 
 /**
- * Replicas that a Sentinel could not promote, because it has not heard of them. It learns of them by the master's INFO,
- * which it asks for every 10 s (redis src/sentinel.c, SENTINEL_INFO_PERIOD): so it is for a moment after a first start.
+ * Reports replicas that a Sentinel has not discovered and so cannot promote. This is briefly normal after the first
+ * start: it finds them in the master's INFO, polled every 10 s (redis src/sentinel.c, SENTINEL_INFO_PERIOD).
  */
 function unknownReplicas(current: readonly View[], redis: readonly Redis[]): readonly Reason[] {
   const streaming = redis.filter(

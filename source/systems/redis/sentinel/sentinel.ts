@@ -33,7 +33,7 @@ export const sentinel: System<Sentinel> = {
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },
   keep: async (tell) => (await import('./keep.ts')).keepSentinels(tell),
   operations: async () => (await import('./operations.ts')).operations,
-  // They hear of a new master when the others publish it, every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
+  // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
   belated: { ms: 3_000 },
   doctor: async () => (await import('./doctor.ts')).examination,
   requests: {

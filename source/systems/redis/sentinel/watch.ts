@@ -13,9 +13,9 @@ const reopenMs = 100;
 const retryMs = 1_000;
 
 /**
- * Listens to every Sentinel, since the one that leads tells of its steps and only it. One that cannot be listened to is
- * tried again each second; that it was, and for how long something may have been missed, is told by notes. Resolves when
- * each stands or has failed once.
+ * Subscribes to every Sentinel, because only the one that leads a failover publishes its steps. A failed subscription
+ * is retried every second, and notes report the outage and its length. Resolves when every subscription has been
+ * established or has failed once.
  */
 export async function watchSentinels(access: readonly Access[], tell: (push: Push) => void): Promise<Watching> {
   const redis = access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);
@@ -61,18 +61,18 @@ export type Listening = {
   readonly name: string;
   readonly client: () => RedisClient;
   readonly hear: (channel: string, message: string) => void;
-  /** It hears nothing from now on; told once for each time. */
+  /** Called once each time the subscription is lost. */
   readonly onLost: (why: string) => void;
-  /** It hears; `lostAt`: since when it did not, monotonic ms; null: for the first time. */
+  /** Called when subscribed. `lostAt` is when the subscription was lost, in monotonic ms; null if it never was. */
   readonly onListen: (lostAt: number | null) => void;
-  /** A connection that has died silently, as after a network was cut, is found out by asking. */
+  /** Pings detect a connection that died silently, for example after a network partition. */
   readonly pingEveryMs: number;
-  /** Filled here: by id, the Sentinel's name. */
+  /** Maps Sentinel IDs to names. `keepListening` adds the entry for this Sentinel. */
   readonly sentinels: Map<string, string>;
   readonly signal: AbortSignal;
 };
 
-/** Resolves at the first success or failure, and goes on until aborted. */
+/** Keeps a subscription open until aborted, reconnecting as needed. Resolves after the first success or failure. */
 export function keepListening(options: Listening): Promise<void> {
   const { name, client, hear, sentinels, signal, onLost, onListen } = options;
   return new Promise((settled) => {
@@ -106,7 +106,7 @@ export function keepListening(options: Listening): Promise<void> {
           signal.removeEventListener('abort', stop);
           connection.close();
         }
-        // A connection that was ended by the way is back at once; a Sentinel that is down is not asked all the time.
+        // Reconnect quickly if the connection was merely closed; back off if the Sentinel is down.
         const pauseMs = ended.signal.aborted ? reopenMs : retryMs;
         await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
       }
