@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 const source = join(import.meta.dirname, '..', 'source');
 
-/** Values flow downwards: a folder imports those before it, and types from anywhere. */
+/** The layers: a folder may import values only from folders listed before it, and types from anywhere. */
 const flow = [
   'base',
   'text',
@@ -25,9 +25,9 @@ const flow = [
   'ui',
 ];
 
-/** What is one system's, and nobody else's. `find` and `kit` are for all. */
+/** Matches paths that are specific to one system. `find` and `kit` are shared. */
 const ofOneSystem = /^systems\/(?!find\/|kit\/)[^/]+\//;
-/** How much outside of systems/ still knows single ones; may only fall. */
+/** How often code outside systems/ still refers to a specific system. These counts may only go down. */
 const strangers = { imports: 0, names: 1 };
 
 const uiOnly = /^(ink|react)(\/|$)/;
@@ -36,7 +36,7 @@ const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter(
 const importPattern = /^\s*(?:import|export)\s+(type\s)?[^'"]*?from\s+'([^']+)'|import\('([^']+)'\)/gm;
 const textOf = (file: string): string => readFileSync(join(source, file), 'utf8');
 
-/** Every import of a file: what, whether only its type, and whether when it is reached. */
+/** Lists a file's imports: the specifier, whether it is type-only, and whether it is dynamic. */
 function importsOf(file: string): { typeOnly: boolean; lazy: boolean; specifier: string }[] {
   return [...textOf(file).matchAll(importPattern)].map((match) => ({
     typeOnly: match[1] !== undefined,
@@ -45,7 +45,7 @@ function importsOf(file: string): { typeOnly: boolean; lazy: boolean; specifier:
   }));
 }
 
-/** Where values come from, within source/. */
+/** Lists the files in source/ from which a file imports values. */
 const valuesOf = (file: string): string[] =>
   importsOf(file)
     .filter(({ typeOnly, specifier }) => !typeOnly && specifier.startsWith('.'))
@@ -53,7 +53,7 @@ const valuesOf = (file: string): string[] =>
 
 const top = (file: string): string => file.split('/')[0] ?? '';
 
-test('values flow downwards', () => {
+test('a folder imports values only from lower layers', () => {
   const wrong = files
     .filter((file) => file.includes('/')) // cli.ts wires everything
     .flatMap((file) =>
@@ -66,7 +66,7 @@ test('values flow downwards', () => {
   expect(files.length).toBeGreaterThan(10);
 });
 
-test('fewer and fewer know single systems', () => {
+test('references to specific systems outside systems/ do not increase', () => {
   const outside = files.filter((file) => top(file) !== 'systems');
   const imports = outside.flatMap((file) => valuesOf(file).filter((target) => ofOneSystem.test(target)));
   const names = outside.flatMap((file) => [
@@ -75,7 +75,7 @@ test('fewer and fewer know single systems', () => {
   expect({ imports: imports.length, names: names.length }).toEqual(strangers);
 });
 
-test('only ui knows ink and react, and only ui has .tsx', () => {
+test('only ui imports ink and react, and only ui has .tsx files', () => {
   const wrong = files.filter(
     (file) =>
       !file.startsWith('ui/') &&
@@ -84,7 +84,7 @@ test('only ui knows ink and react, and only ui has .tsx', () => {
   expect(wrong).toEqual([]);
 });
 
-/** All that is loaded with these, and which libraries. */
+/** Returns the files and libraries that these entry points load statically. */
 function loadedWith(...first: readonly string[]) {
   const seen = new Set<string>();
   const libraries: string[] = [];
@@ -101,13 +101,13 @@ function loadedWith(...first: readonly string[]) {
   return { seen, libraries };
 }
 
-test('what starts the program loads no library, only Node and words', () => {
+test('the entry point statically imports no third-party library', () => {
   const { seen, libraries } = loadedWith('cli.ts');
   expect(seen.size).toBeGreaterThan(1);
   expect(libraries).toEqual([]);
 });
 
-test('of logs and layers the first frame loads only what opens them', () => {
+test('the first frame loads only the entry points of the logs, detail and palette features', () => {
   const { seen } = loadedWith('cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-means.ts');
   const own = [...seen].filter((file) => /^(logs|ui\/(logs|detail|palette))\//.test(file));
   expect(own.sort()).toEqual([
@@ -149,12 +149,12 @@ test('each client library is imported by the one module that wraps it', () => {
   }
 });
 
-test('no folder has more than 30 files side by side', () => {
+test('no folder directly contains more than 30 files', () => {
   const counts = Map.groupBy(files, dirname);
   expect([...counts].filter(([, inside]) => inside.length > 30).map(([folder]) => folder)).toEqual([]);
 });
 
-test('no file has grown past two ideas', () => {
+test('no source file is longer than 300 lines', () => {
   const long = files.filter((file) => textOf(file).split('\n').length > 300);
   expect(long).toEqual([]);
 });

@@ -11,12 +11,12 @@ const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 const drillsMarkdown = (): string =>
   ['| drill | does |', '| --- | --- |', ...catalogue.map(({ id, does }) => `| \`${id}\` | ${does} |`)].join('\n');
 
-/** What pages have from the program, between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run readme` writes it. */
+/** Checks the generated blocks between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run readme` updates them. */
 test.each([
   ['source/keys/README.md', 'keys', keysMarkdown],
   ['source/drills/README.md', 'drills', drillsMarkdown],
   ['source/commands/README.md', 'commands', commandsMarkdown],
-])('%s lists the %s as they are', async (page, name, made) => {
+])('%s has an up-to-date list of the %s', async (page, name, made) => {
   const block = new RegExp(`(<!-- ${name}:start -->\n)[\\s\\S]*(<!-- ${name}:end -->)`);
   const text = read(page);
   expect(text).toMatch(block);
@@ -34,7 +34,7 @@ const pages = [
   ),
 ];
 
-/** As GitHub makes them of headings. */
+/** Returns the anchors that GitHub generates from a page's headings. */
 const anchorsOf = (page: string): string[] =>
   [
     ...read(page)
@@ -53,14 +53,14 @@ const linksOf = (page: string): { to: string; anchor: string | undefined }[] =>
     anchor,
   }));
 
-test.each(pages)('every link of %s leads somewhere', (page) => {
+test.each(pages)('%s has no broken links', (page) => {
   const broken = linksOf(page).filter(
     ({ to, anchor }) => !existsSync(join(root, to)) || (anchor !== undefined && !anchorsOf(to).includes(anchor)),
   );
   expect(broken).toEqual([]);
 });
 
-test('each page is one click away from the README', () => {
+test('every page is linked from the root README', () => {
   const linked = linksOf('README.md').map(({ to }) => to);
   expect(pages.filter((page) => page !== 'README.md' && !linked.includes(page))).toEqual([]);
 });

@@ -4,15 +4,15 @@ import { MixedSequencer } from './helpers/mixed-sequencer.ts';
 import { tally } from './helpers/tally.ts';
 
 /**
- * On a busy machine a real member, or a limit of time (within.ts), may be missed: then once more, which the last lines tell. What is
- * wrong, as a write that is lost, is wrong at the first time.
+ * On a busy machine a real member may respond late or a time limit (within.ts) may be missed. Such failures are retried
+ * once and listed in the summary. Real failures, such as a lost write, are never retried.
  */
 const retry = { count: 1, condition: /^not (within|on screen)|timed out|did not answer|no answer/i };
 const run = String(process.pid);
 const once = { run, thorough: false };
 const patient = { testTimeout: 120_000, hookTimeout: 600_000, retry, provide: once };
 
-/** Of two projects at the same time, one file each; a third worker stands ready, so that nobody waits for it to start. */
+/** Runs two projects concurrently, one file each. A third worker is kept ready to avoid waiting for its startup. */
 const together = (of: 'stack' | 'beside') => ({
   ...patient,
   maxWorkers: 3,
@@ -21,20 +21,20 @@ const together = (of: 'stack' | 'beside') => ({
   provide: { ...once, turn: of },
 });
 
-/** One file after the other, and nothing beside. */
+/** Runs files sequentially, with nothing else in parallel. */
 const alone = { ...patient, fileParallelism: false };
 
 /**
- * unit (`*.test.ts`): fast, fakes and fixtures, no engine, nothing built.
+ * unit (`*.test.ts`): fast tests with fakes and fixtures. They need no engine and no build.
  *
- * The others need an engine and what was built. real (`*.real.ts`): on the one real stack, a file at a time. beside
- * (`*.beside.ts`): on containers of the file's own, so that it runs while a file of real waits for leases, at a lower
- * priority; it takes a pause of a second calmly. alone (`*.alone.ts`): on the real stack, with nothing beside, since
- * milliseconds are measured or the whole stack changes. last (`*.last.ts`): likewise, but with the engine itself restarted,
- * so after everything else.
+ * The others need an engine and a build. real (`*.real.ts`) runs on the shared real stack, one file at a time. beside
+ * (`*.beside.ts`) uses its own containers, so it runs at lower priority while a real file waits for leases; it must
+ * tolerate a one-second stall. alone (`*.alone.ts`) runs on the real stack with nothing in parallel, because it
+ * measures milliseconds or changes the whole stack. last (`*.last.ts`) is like alone but restarts the engine, so it
+ * runs after everything else.
  *
- * long (`*.long.ts`, and what is repeated for certainty): `npm run test:long`, with everything that takes minutes to be sure of.
- * long-apart (`*.apart.ts`): `npm run test:foreign`, on small stacks of the file's own, two files at a time.
+ * long (`*.long.ts`, plus more repetitions of some others): `npm run test:long`, for checks that take minutes.
+ * long-apart (`*.apart.ts`): `npm run test:foreign`. Each file uses its own small stack; two run at a time.
  */
 export default defineConfig({
   cacheDir: '../node_modules/.vite',
@@ -45,8 +45,8 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        // They wait more than they compute: on 2 cores, where vitest takes one worker, four are faster. In one process after
-        // another each file would load and warm up everything anew: 114 s instead of 71.
+        // These tests wait more than they compute, so on 2 cores four workers beat vitest's default of one. With
+        // isolation, each file would load and warm up everything again: 114 s instead of 71.
         test: {
           name: 'unit',
           isolate: false,
@@ -54,8 +54,8 @@ export default defineConfig({
           setupFiles: [join(import.meta.dirname, 'helpers/own-machine.ts')],
           maxWorkers: 4,
           retry: { ...retry, condition: /^not within/ },
-          testTimeout: 20_000, // the first of a file also waits for what it imports
-          expect: { poll: { timeout: 10_000 } }, // a machine that is shared may stand still for a second
+          testTimeout: 20_000, // the first test of a file also waits for its imports
+          expect: { poll: { timeout: 10_000 } }, // a shared machine can stall for a second
           sequence: { groupOrder: 0 },
         },
       },

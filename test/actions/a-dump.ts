@@ -1,4 +1,4 @@
-/** A dump of a server with two databases, as pg_dumpall 15 writes it but for its length. */
+/** A shortened dump of a server with two databases, in the format of pg_dumpall 15. */
 const role = (name: string, more = 'NOSUPERUSER') =>
   `CREATE ROLE ${name};\nALTER ROLE ${name} WITH ${more} LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-${name.replaceAll('"', '')}';\n`;
 
@@ -19,7 +19,7 @@ ${text}
 \\unrestrict token
 `;
 
-/** `rows`: of the table, as COPY has them. */
+/** `rows` is the table's data in COPY format. */
 export const aDump = (rows = '1\tä\n'): string => `--
 -- PostgreSQL database cluster dump
 --

@@ -5,7 +5,7 @@ import type { Action, ActionProgress, Actions, Running } from '../../source/syst
 import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
 import { fakeMeans, service } from './fake-means.ts';
 
-/** An action that tells what leads, and runs until it is let go or stopped. */
+/** Sets up an action whose preview names the leader and that runs until it is released or stopped. */
 function acting({ obstacle = null as string | null } = {}) {
   const world = fakeMeans(healthySnapshot());
   const release = Promise.withResolvers<string>();
@@ -54,7 +54,7 @@ const ended = ({ progress }: Actions): Promise<ActionProgress | null> =>
     .not.toBeNull()
     .then(() => progress.get());
 
-test('what is done is told: what is sent, each step, and what came of it', async () => {
+test('the timeline shows the request, each step and the result of an action', async () => {
   const { actions, release, told, start } = acting();
   await start();
   release.resolve('all is well');
@@ -73,7 +73,7 @@ test('what is done is told: what is sent, each step, and what came of it', async
   ]);
 });
 
-test('of what was typed only that is put on the timeline which may be kept', async () => {
+test('only the redacted form of user input is put on the timeline', async () => {
   const { actions, action, release, told, start } = acting();
   const preview = previewOf({ effects: [], literal: ['POST /act hush'], kept: ['POST /act …'] });
   Object.assign(action, { preview: async () => preview });
@@ -84,7 +84,7 @@ test('of what was typed only that is put on the timeline which may be kept', asy
   expect(told.join()).not.toContain('hush');
 });
 
-test('one at a time', async () => {
+test('only one action runs at a time', async () => {
   const { actions, release, start } = acting();
   await start();
   await expect(start()).rejects.toThrow('Act still runs');
@@ -94,7 +94,7 @@ test('one at a time', async () => {
   expect(actions.progress.get()?.stage).not.toBe('failed');
 });
 
-test('roles that have moved since are told, and nothing is sent', async () => {
+test('an action sends nothing and reports it if the leader changed since the preview', async () => {
   const { actions, action, world, told } = acting();
   const targets = [service('patroni2')];
   const preview = await actions.preview(action, targets, '', world.running([]).seen);
@@ -109,13 +109,13 @@ test('roles that have moved since are told, and nothing is sent', async () => {
   expect(told.filter((line) => line.startsWith('warning'))).toEqual([]);
 });
 
-test('a fault in the journal comes first', async () => {
+test('an action is refused while the journal holds a fault', async () => {
   const { actions, start } = acting({ obstacle: 'patroni-leader-kill runs: wait until it has ended' });
   await start();
   expect((await ended(actions))?.result).toBe('patroni-leader-kill runs: wait until it has ended');
 });
 
-test('stopping resolves when it has ended, and what failed is told in red', async () => {
+test('stop resolves once the action has ended, and the failure is logged as bad', async () => {
   const { actions, told, start } = acting();
   await start();
   await expect.poll(() => actions.progress.get()?.steps.length).toBe(1);
@@ -126,7 +126,7 @@ test('stopping resolves when it has ended, and what failed is told in red', asyn
   expect(told.at(-1)).toBe('bad patroni2: act patroni2 failed: stopped');
 });
 
-test('one that runs is not dismissed, one that has ended is', async () => {
+test('a finished action can be dismissed, but a running one cannot', async () => {
   const { actions, release, start } = acting();
   await start();
   actions.dismiss();
@@ -141,7 +141,7 @@ test('one that runs is not dismissed, one that has ended is', async () => {
     .toBeNull();
 });
 
-test('nothing is connected before something is asked, and then once; profiles come with the compose file', async () => {
+test('the connection opens lazily and only once, and refresh adds the profile actions', async () => {
   const { actions, opened, start, release } = acting();
   expect([opened(), actions.list().length]).toEqual([0, 1]);
   await actions.refresh();

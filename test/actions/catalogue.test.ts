@@ -32,7 +32,7 @@ function withProxies(pool: Parameters<typeof pgbouncerMember>[1] = {}): Snapshot
   };
 }
 
-/** A stack in which this action has something to do. */
+/** For each action id, a stack state in which the action is available. */
 const worlds: Readonly<Record<string, Snapshot>> = {
   'container.start': having(healthySnapshot(), stopped('patroni3')),
   'container.unpause': having(healthySnapshot(), containing('patroni3', { state: 'paused' })),
@@ -64,10 +64,10 @@ const targetFor = ({ scope, system }: Action): Target => {
   return system === null ? { name: 'paws', system, member: null, container: null } : cluster(system);
 };
 
-/** Which of them change nothing, and are there to be asked. */
+/** Actions that only query and change nothing. */
 const asks = new Set(['sentinel.ckquorum']);
 
-test('each action has an id of its own, a label of three words at most, and a sentence', () => {
+test('each action has a unique id, a label of at most three words and a one-sentence description', () => {
   const ids = catalogue.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);
   const wrong = catalogue.filter(
@@ -77,18 +77,18 @@ test('each action has an id of its own, a label of three words at most, and a se
   expect(wrong.map(({ id }) => id)).toEqual([]);
 });
 
-test('what cannot be had back is asked for by name: data, a container, the stack', () => {
+test('exactly the irreversible actions are marked as destructive', () => {
   const destroying = catalogue.filter(({ danger }) => danger === 'destroys').map(({ id }) => id);
   expect(destroying).toEqual([
     ...['container.remove', 'patroni.reinitialise', 'patroni.restore', 'etcd.rejoin', 'stack.down'],
   ]);
 });
 
-/** They take a file to look into, and a database: restore.test.ts, sessions.apart.ts. */
+/** These need a backup file or a database, and are tested in restore.test.ts and sessions.apart.ts. */
 const elsewhere = new Set(['patroni.restore', 'patroni.end-session', 'redis.end-session']);
 
 test.each(catalogue.filter(({ id }) => !elsewhere.has(id)).map((action) => [action.id, action] as const))(
-  '%s: its preview changes nothing, and shows what would be sent, without a secret',
+  '%s: the preview changes nothing and shows the requests without secrets',
   async (id, action) => {
     const { access, changes } = await fakePatroni({ config: { ttl: 20, postgresql: { parameters: {} } } });
     const snapshot = worlds[id] ?? healthySnapshot();
@@ -109,12 +109,12 @@ test.each(catalogue.filter(({ id }) => !elsewhere.has(id)).map((action) => [acti
     expect(preview.choices.length).toBeGreaterThan(0);
     expect(JSON.stringify(preview)).not.toContain('hush-hush');
     if (!asks.has(id)) expect(preview.effects.join(' ')).not.toContain('Nothing is changed');
-    // Two looks at the same stack mean the same: otherwise nothing could ever be confirmed.
+    // Two previews of the same state must be equal, or the user could never confirm one.
     expect(await action.preview({ targets: [target], input, seen, means })).toEqual(preview);
   },
 );
 
-test('what is typed wrongly is told before anything is sent', async () => {
+test('invalid input is refused before anything is sent', async () => {
   const edit = catalogue.find(({ id }) => id === 'patroni.edit');
   const { access } = await fakePatroni({ config: { ttl: 20, loop_wait: 2 } });
   const { means, running } = fakeMeans(healthySnapshot(), { access });

@@ -14,11 +14,11 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 const seen = report(healthySnapshot());
 const systems = await operated();
 
-/** The ways to the captured full stack, as an engine elsewhere has them: by published ports only. */
+/** Connection details of the captured full stack as with a remote engine: published ports only. */
 async function ways(change: (details: ContainerDetails) => ContainerDetails = (details) => details) {
   const containers = fullStack().map(change);
   const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'paws' });
-  // Its own file tells the Sentinels' password, and there are no files here.
+  // The Sentinels' password comes from their config file, which the fake engine does not have.
   const guarded = { username: null, password: 'secret-of-sentinels' };
   const known = access.map((one) => (one.member.system === 'sentinel' ? { ...one, credentials: guarded } : one));
   return { access: known, containers };
@@ -30,7 +30,7 @@ const named = (connections: readonly Connection[], title: string): Connection =>
   return found;
 };
 
-test('Postgres: the application’s user, all published ports, and a server that takes writes', async () => {
+test('PostgreSQL strings use the application user and all published ports, and target a writable server', async () => {
   const all = connectionStrings(systems, await ways(), seen);
   const hosts = '127.0.0.1:5432,127.0.0.1:5433,127.0.0.1:5434';
   expect(named(all, 'psql, libpq: writes')).toMatchObject({
@@ -49,7 +49,7 @@ test('Postgres: the application’s user, all published ports, and a server that
   );
 });
 
-test('node-postgres is offered only strings with one host, the shipped HAProxy among them', async () => {
+test('node-postgres is offered only single-host strings, including the shipped HAProxy', async () => {
   const { access, containers } = await ways();
   const ports = [5_000, 5_001, 7_000].map((port) => ({ port, hostIp: '127.0.0.1', hostPort: port + 10_000 }));
   const configuration = readFileSync(new URL('../../compose/proxy/haproxy.cfg', import.meta.url), 'utf8');
@@ -70,7 +70,7 @@ test('node-postgres is offered only strings with one host, the shipped HAProxy a
   expect(named(all, 'node-postgres').shown).toContain('user: "paws", password: "…", database: "paws"');
 });
 
-test('Redis: by the Sentinels as each client wants it, their addresses mapped to published ports', async () => {
+test('Redis strings use the Sentinels in each client’s syntax, with addresses mapped to published ports', async () => {
   const all = connectionStrings(systems, await ways(), seen);
   const ioredis = named(all, 'ioredis');
   expect(ioredis.shown).toContain('sentinels: [{ host: "127.0.0.1", port: 26379 }, { host: "127.0.0.1", port: 26380 }');
@@ -93,7 +93,7 @@ test('Redis: by the Sentinels as each client wants it, their addresses mapped to
   );
 });
 
-test('a cache that stands alone is none of those whom the Sentinels watch, and has its own password', async () => {
+test('a standalone Redis with its own password is left out of the Sentinel strings', async () => {
   const { access, containers } = await ways();
   const [redis] = access.filter(({ member }) => member.system === 'redis');
   const base = healthySnapshot();
@@ -113,7 +113,7 @@ test('a cache that stands alone is none of those whom the Sentinels watch, and h
   expect(named(all, 'ioredis').secret).not.toContain('7000');
 });
 
-test('etcd, and what containers of the network use: names of services and the ports inside', async () => {
+test('etcd uses published ports, and in-network strings use service names and container ports', async () => {
   const all = connectionStrings(systems, await ways(), seen);
   expect(named(all, 'etcd').secret).toBe(
     'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379,http://127.0.0.1:2479,http://127.0.0.1:2579',
@@ -125,7 +125,7 @@ test('etcd, and what containers of the network use: names of services and the po
   );
 });
 
-test('odd passwords are written as each syntax wants them, and none shows', async () => {
+test('special characters in passwords are escaped for each syntax, and displayed strings are redacted', async () => {
   const odd = 'p@ss/w "or\\d"&?%…';
   const without = (access: Access): Access => ({
     ...access,
@@ -147,7 +147,7 @@ test('odd passwords are written as each syntax wants them, and none shows', asyn
   for (const { shown } of all) expect(shown).not.toMatch(/p@ss|p%40ss/);
 });
 
-test('a stack without passwords, Sentinels and published ports has what is left', async () => {
+test('a Redis without password or Sentinels gets a plain URL, or no string without a published port', async () => {
   const containers = [containerWith({ argv: ['redis-server'], container: { name: 'cache', service: 'cache' } })];
   const bare = await discover(await fakeEngine(containers).connect(), containers, { project: null });
   expect(connectionStrings(systems, { access: bare.access, containers }, null)).toEqual([]);
@@ -162,7 +162,7 @@ test('a stack without passwords, Sentinels and published ports has what is left'
   ]);
 });
 
-test('the list is that of the last look, with whoever leads now', async () => {
+test('the list reflects the last refresh and the current leader', async () => {
   let leads = seen;
   const connections = createConnections({ survey: () => ways(), report: () => leads });
   expect(connections.list()).toEqual([]);

@@ -38,7 +38,7 @@ function clientCommand(given: ConsoleGround): ConsoleCommand {
 
 const superuser = { username: 'postgres', password: 's3cret' };
 
-test('psql is told everything by variables: who, where, and what the published port is inside', () => {
+test('psql gets its user, host and container port from environment variables', () => {
   const access = accessTo('patroni', {
     postgres: { endpoint: published(5433), credentials: superuser, database: 'postgres' },
   });
@@ -62,7 +62,7 @@ test('psql is told everything by variables: who, where, and what the published p
 });
 
 test.each(['redis', 'sentinel'] as const)(
-  'the client of a %s gets the password by a variable, the user by its name',
+  'the %s client gets the password from a variable and the user as an argument',
   (system) => {
     const access = accessTo(system, {
       credentials: { username: 'ops', password: 's3cret' },
@@ -74,7 +74,7 @@ test.each(['redis', 'sentinel'] as const)(
   },
 );
 
-test('without a password none is given; the port of a tunnel is the usual one; TLS is spoken where the port wants it', () => {
+test('redis-cli gets no password if there is none, the default port behind a tunnel, and TLS if required', () => {
   const access = accessTo('redis', { endpoint: { via: 'exec', host: '127.0.0.1', port: 40_123 }, tls: true });
   const { argv, env } = clientCommand(ground(access, { client: 'redis-cli' }));
   expect(argv).toEqual(['redis-cli', '-p', '6379', '--tls', '--insecure']);
@@ -89,7 +89,7 @@ describe('etcd', () => {
   });
   const details = containerWith({});
 
-  test('a table, the members, and a shell in which etcdctl finds the member', () => {
+  test('prints the status table and member list, then opens a shell with etcdctl configured', () => {
     const command = clientCommand(ground(access, { details }));
     expect(command.argv).toEqual([
       'sh',
@@ -106,14 +106,14 @@ describe('etcd', () => {
     });
   });
 
-  test('without a shell the table alone, to be read before the screen is back', () => {
+  test('without a shell, prints only the status table, which stays visible until it is read', () => {
     const command = clientCommand(ground(access, { details, shell: null }));
     expect(command.argv).toEqual('etcdctl --command-timeout=3s endpoint status --cluster -w table'.split(' '));
     expect(command.leave).toBe('');
   });
 });
 
-test('patronictl finds the configuration that Patroni was started with, and psql in the same shell its database', () => {
+test('patronictl gets Patroni’s config file, and psql in the same shell gets the database credentials', () => {
   const access = accessTo('patroni', { postgres: { endpoint: null, credentials: superuser, database: 'postgres' } });
   const details = containerWith({ argv: ['tini', '--', 'patroni', '/etc/patroni.yml'] });
   const command = patronictl.command(ground(access, { details, shell: ['busybox', 'sh'] }));
@@ -123,7 +123,7 @@ test('patronictl finds the configuration that Patroni was started with, and psql
   expect(patronictl.command(ground(access, { details: knows })).env).not.toHaveProperty('PATRONICTL_CONFIG_FILE');
 });
 
-test('the command line carries names of variables, never what they hold; Ctrl+P stays with the shell', () => {
+test('the command line has variable names but no values, and Ctrl+P reaches the shell', () => {
   const argv = execArgv('paws-redis1-1', { argv: ['redis-cli', '-p', '6379'], env: { REDISCLI_AUTH: 's3cret' } });
   expect(argv).toEqual([
     'exec',

@@ -12,11 +12,11 @@ const redis: Target = { name: 'redis1', system: 'redis', member: 'redis1', conta
 type World = {
   readonly container?: Partial<ContainerDetails['container']>;
   readonly system?: System | null;
-  /** Programs that the image has. */
+  /** The programs installed in the image. */
   readonly programs?: readonly string[];
-  /** `docker --version`. */
+  /** The exit code of `docker --version`. */
   readonly cli?: number;
-  /** How the console ends, and what of the container is then left. */
+  /** The console's exit code (`ends`) and the container's state afterwards (`after`). */
   readonly ends?: number;
   readonly after?: Partial<ContainerDetails['container']> | null;
 };
@@ -79,7 +79,7 @@ const why = async (found: Promise<unknown>): Promise<string> => {
   return error.message;
 };
 
-describe('a shell is the best that there is', () => {
+describe('the best available shell is chosen', () => {
   test.each([
     [['sh', 'bash', 'ash'], ['bash']],
     [['sh', 'ash'], ['ash']],
@@ -93,14 +93,14 @@ describe('a shell is the best that there is', () => {
     expect(found).toMatchObject({ title: `${shell.join(' ')} on redis1`, leave: 'exit or Ctrl+D' });
   });
 
-  test('none at all is said', async () => {
+  test('an image without a shell is reported', async () => {
     expect(await why(world({ programs: [] }).opened('shell'))).toBe(
       'the image of redis1 has no shell (somebody/something)',
     );
   });
 });
 
-test('the client of the system, also where there is no shell; its password is in no argument', async () => {
+test('the system’s client opens even without a shell, and its password is not in any argument', async () => {
   for (const programs of [['sh', 'redis-cli'], ['valkey-cli']]) {
     const { opened, ran } = world({ programs });
     const { found } = await opened('client');
@@ -110,7 +110,7 @@ test('the client of the system, also where there is no shell; its password is in
   }
 });
 
-test('what leads the cluster is patronictl where there is one, else the client', async () => {
+test('the cluster console is patronictl if it is installed, and otherwise the database client', async () => {
   const patroni: Target = { ...redis, system: 'patroni' };
   const both = world({ system: 'patroni', programs: ['sh', 'psql', 'patronictl'] });
   expect((await both.opened('cluster', patroni)).found.title).toBe('patronictl on redis1');
@@ -120,7 +120,7 @@ test('what leads the cluster is patronictl where there is one, else the client',
   expect((await world().opened('cluster')).found.title).toBe('redis-cli on redis1');
 });
 
-describe('why there is none, and what to do', () => {
+describe('a console that cannot open reports why and what to do', () => {
   test.each<[string, World, ConsoleKind, Target, string]>([
     [
       'a cluster',
@@ -160,7 +160,7 @@ describe('why there is none, and what to do', () => {
   });
 });
 
-describe('how it ended', () => {
+describe('the exit of a console is reported', () => {
   test.each<[string, World, ConsoleKind, string | null, boolean]>([
     ['as it should', { ends: 0 }, 'client', null, false],
     ['the client failed', { ends: 2 }, 'client', 'redis-cli on redis1 ended with exit status 2', true],
@@ -198,13 +198,13 @@ describe('how it ended', () => {
     expect(end).toEqual({ said, unread });
   });
 
-  test('a table that nobody has read yet is left on screen', async () => {
+  test('a table that has not been read yet stays on screen', async () => {
     const etcd: Target = { ...redis, system: 'etcd' };
     const { end } = await world({ system: 'etcd', programs: ['etcdctl'] }).opened('client', etcd);
     expect(end).toEqual({ said: null, unread: true });
   });
 
-  test('wanted back, nothing is said', async () => {
+  test('no message is shown when the console is aborted', async () => {
     const found = await world({ ends: 143 }).consoles.find('client', redis);
     expect(await found.run(AbortSignal.abort())).toEqual({ said: null, unread: false });
   });

@@ -14,7 +14,7 @@ const named = (id: string): Action => {
   return found;
 };
 
-/** A healthy stack whose members answer again as soon as they are restarted. */
+/** A healthy stack whose members respond again as soon as they are restarted. */
 function world(control: Partial<Control> = {}) {
   const fake: ReturnType<typeof fakeMeans> = fakeMeans(healthySnapshot(), {
     control: { restart: async () => fake.change(healthySnapshot()), ...control },
@@ -22,7 +22,7 @@ function world(control: Partial<Control> = {}) {
   return fake;
 }
 
-test('several are restarted one after the other, the sync standby last of the replicas', async () => {
+test('several containers restart one by one, with the sync standby last among the replicas', async () => {
   const { calls, running } = world();
   const given = running([service('patroni1'), service('patroni3')]);
   expect(await named('container.restart').run(given)).toBe('patroni3 and patroni1 restarted');
@@ -30,7 +30,7 @@ test('several are restarted one after the other, the sync standby last of the re
   expect(given.said).toEqual(['patroni3 restarts', 'patroni3 restarted', 'patroni1 restarts', 'patroni1 restarted']);
 });
 
-test('the next one waits until the first is well again', async () => {
+test('the next restart waits until the previous container is healthy again', async () => {
   const restarted = Promise.withResolvers<void>();
   const fake = world({ restart: async () => restarted.resolve() });
   const done = named('container.restart').run(fake.running([service('redis2'), service('redis3')]));
@@ -43,7 +43,7 @@ test('the next one waits until the first is well again', async () => {
   expect(await done).toBe('redis2 and redis3 restarted');
 });
 
-test('asked to stop in between, it says what was done and what was not', async () => {
+test('an aborted restart reports which containers were restarted and which were not', async () => {
   const stop = new AbortController();
   const fake = world({ restart: async () => stop.abort(new Error('enough')) });
   const { signal } = stop;
@@ -54,20 +54,20 @@ test('asked to stop in between, it says what was done and what was not', async (
   expect(fake.calls).toEqual(['restart paws-redis2-1']);
 });
 
-test('one that does not come back is said, with how long was waited', async () => {
+test('a container that does not recover is reported with the timeout', async () => {
   const fake = world({ restart: async () => fake.change(having(healthySnapshot(), stopped('redis2'))) });
   await expect(named('container.restart').run(fake.running([service('redis2')]))).rejects.toThrow(
     'not within 120 s: redis2 is healthy again',
   );
 });
 
-test('leaving it as it is sends nothing', async () => {
+test('choosing to cancel sends nothing', async () => {
   const { calls, running } = world();
   const left = await named('container.stop').run(running([service('etcd1')], { choice: 'leave' }));
   expect([left, calls]).toEqual(['left as it was', []]);
 });
 
-test('removing stops first, and takes the container away but not its volumes', async () => {
+test('remove stops the container first and keeps its volumes', async () => {
   const { calls, running } = world();
   await named('container.remove').run(running([service('sentinel3')]));
   expect(calls).toEqual(['stop paws-sentinel3-1', 'cli rm paws-sentinel3-1']);
@@ -79,8 +79,8 @@ test.each<[string, readonly string[], string | null]>([
   ['remove', ['volume paws_redis2 /data'], null],
   ['remove', ['bind - /data'], null],
   ['recreate', ['bind - /usr/local/etc/redis/redis.conf'], 'leave'],
-  ['recreate', [`volume ${nameless} /data`], null], // Compose hands it on
-])('%s with %j on it: Enter means %s', async (verb, mounted, expected) => {
+  ['recreate', [`volume ${nameless} /data`], null], // Compose reuses the anonymous volume
+])('%s with mounts %j: the default choice is %s', async (verb, mounted, expected) => {
   const mounts = mounted.map((words) => {
     const [type = '', name = '', destination = ''] = words.split(' ');
     return { type, name: name === '-' ? null : name, destination };
@@ -92,7 +92,7 @@ test.each<[string, readonly string[], string | null]>([
   expect(effects.includes('redis2 has no volume for its data, which is gone then.')).toBe(expected !== null);
 });
 
-test('the first that is offered on one that runs is restart', () => {
+test('restart is the first action offered for a running container', () => {
   const seen = seeing(healthySnapshot());
   expect(all.find((action) => action.unavailable(service('redis2'), seen) === null)?.id).toBe('container.restart');
 });
@@ -105,7 +105,7 @@ test.each([
   ['unpause', 'it is running', 'it is exited', 'its container is gone: recreate it'],
   ['recreate', null, null, null],
   ['remove', null, null, 'its container is gone: recreate it'],
-])('%s is offered by state: running, stopped, gone', (verb, ...expected) => {
+])('%s is available depending on whether the container is running, stopped or missing', (verb, ...expected) => {
   const worlds = [
     healthySnapshot(),
     having(healthySnapshot(), stopped('redis2')),

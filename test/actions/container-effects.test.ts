@@ -5,7 +5,7 @@ import type { Preview } from '../../source/systems/kit/types.ts';
 import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
 import { fakeMeans, seeing, service } from './fake-means.ts';
 
-/** What would happen if these were stopped, paused and so on. */
+/** Previews the container action `verb` (stop, pause, restart) on these services. */
 function previewOf(verb: string, names: readonly string[], snapshot: Snapshot = healthySnapshot()): Promise<Preview> {
   const action = containerActions.find(({ id }) => id === `container.${verb}`);
   if (action === undefined) throw new Error(`no container.${verb}`);
@@ -15,7 +15,7 @@ function previewOf(verb: string, names: readonly string[], snapshot: Snapshot = 
 
 const labels = ({ choices }: Preview) => choices.map(({ label }) => label);
 
-test('the leader of Patroni: how long writes stop, and switching over first is what Enter does', async () => {
+test('stopping the Patroni leader shows the downtime and defaults to a switchover first', async () => {
   const preview = await previewOf('stop', ['patroni2']);
   expect(preview.effects).toEqual([
     'patroni2 leads: writes stop for about 3 s; for about 1.5 s when it switches over first.',
@@ -27,19 +27,19 @@ test('the leader of Patroni: how long writes stop, and switching over first is w
   ]);
 });
 
-test('a leader that freezes keeps its lease until that ends', async () => {
+test('a paused leader blocks writes until its lease expires', async () => {
   const { effects } = await previewOf('pause', ['patroni2']);
   expect(effects[0]).toMatch(/^patroni2 leads: writes stop until its lease ends, up to 22 s;/);
 });
 
-test('a leader whom nobody can follow is left alone unless somebody insists', async () => {
+test('stopping a leader without a failover candidate defaults to cancelling', async () => {
   const snapshot = having(healthySnapshot(), stopped('patroni1'), stopped('patroni3'));
   const preview = await previewOf('stop', ['patroni2'], snapshot);
   expect(labels(preview)).toEqual(['leave it as it is', 'stop anyway']);
   expect(preview.effects[0]).toBe('No database would be left: nothing can be read or written until one is started.');
 });
 
-test('a sync standby: commits wait for a round; a mere replica: nobody notices', async () => {
+test('stopping a sync standby stalls commits briefly; stopping an async replica does not affect writes', async () => {
   expect((await previewOf('stop', ['patroni1'])).effects).toEqual([
     'patroni1: commits wait until Patroni names another sync standby, up to 2 s; no write is lost.',
   ]);
@@ -48,7 +48,7 @@ test('a sync standby: commits wait for a round; a mere replica: nobody notices',
   expect(labels(replica)).toEqual(['stop']);
 });
 
-test('leader and sync standby at once: the one that stays takes over', async () => {
+test('when the leader and the sync standby both stop, the remaining replica takes over', async () => {
   const { literal, choices } = await previewOf('stop', ['patroni2', 'patroni1']);
   expect(choices[0]?.id).toBe('handover');
   expect(literal).toEqual([
@@ -58,7 +58,7 @@ test('leader and sync standby at once: the one that stays takes over', async () 
   ]);
 });
 
-test('a second etcd goes past the quorum, and what that does to Patroni is told', async () => {
+test('stopping a second etcd member warns of quorum loss and its effect on Patroni', async () => {
   const one = await previewOf('stop', ['etcd1']);
   expect(one.effects).toEqual(['etcd1: etcd keeps its quorum and its leader, with less to spare.']);
   const two = await previewOf('stop', ['etcd1', 'etcd3']);
@@ -66,17 +66,17 @@ test('a second etcd goes past the quorum, and what that does to Patroni is told'
     "etcd loses its quorum (1 of 2 needed): Patroni's leader gives up within its lease of 20 s, and nothing can be written.",
   );
   expect(labels(two)).toEqual(['leave it as it is', 'stop anyway']);
-  // Restarted one after the other two of them are never away at once.
+  // Members restart one by one, so two are never down at the same time.
   expect(labels(await previewOf('restart', ['etcd1', 'etcd3']))).toEqual(['restart']);
 });
 
-test('etcd with one member down: restarting another breaks the quorum meanwhile', async () => {
+test('with one etcd member down, restarting another warns of temporary quorum loss', async () => {
   const { effects, choices } = await previewOf('restart', ['etcd1'], having(healthySnapshot(), stopped('etcd3')));
   expect(effects[0]).toMatch(/^etcd loses its quorum \(1 of 2 needed\) meanwhile:/);
   expect(choices[0]?.id).toBe('leave');
 });
 
-test('the Redis master: what a planned switchover spares', async () => {
+test('restarting the Redis master shows the downtime and data loss that a planned switchover avoids', async () => {
   const preview = await previewOf('restart', ['redis1']);
   expect(preview.effects[0]).toBe(
     'redis1 is the master: writes stop for about 5 s, and some that were acknowledged may be lost; with a planned switchover they wait for about 1 s and none is lost.',
@@ -84,7 +84,7 @@ test('the Redis master: what a planned switchover spares', async () => {
   expect(preview.choices[0]?.id).toBe('handover');
 });
 
-test('two Sentinels of three: a dead master would not be replaced', async () => {
+test('pausing two of three Sentinels warns that failover would be impossible', async () => {
   const { effects, choices } = await previewOf('pause', ['sentinel1', 'sentinel2']);
   expect(effects[0]).toBe(
     'Only 1 Sentinel would be left, and 2 must agree: a dead Redis master would not be replaced.',
@@ -92,7 +92,7 @@ test('two Sentinels of three: a dead master would not be replaced', async () => 
   expect(choices[0]?.id).toBe('leave');
 });
 
-test('what is no member: only that its service stops', async () => {
+test('stopping a container that is not a member only warns that its service stops', async () => {
   const { effects, choices } = await previewOf('stop', ['backend']);
   expect(effects).toEqual(['backend: what it serves stops meanwhile.']);
   expect(choices).toEqual([{ id: 'go', label: 'stop' }]);

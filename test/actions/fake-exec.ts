@@ -5,16 +5,16 @@ import { containerWith } from '../engine/containers.ts';
 export type FakeProcess = {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** Everything that was written to its stdin; resolves when that has ended. */
+  /** Resolves with everything written to stdin, once stdin has ended. */
   readonly stdin: Promise<string>;
   say(text: string): void;
   complain(text: string): void;
   exit(code: number): void;
-  /** The connection is lost. */
+  /** Simulates a lost connection. */
   lose(): void;
 };
 
-/** An engine's exec whose processes do what the test says. */
+/** A fake engine exec whose processes are controlled by `act`. */
 export function fakeExec(act: (process: FakeProcess) => void): Engine['exec'] {
   return async (_id, argv, options: ExecOptions = {}) => {
     const written: Buffer[] = [];
@@ -47,7 +47,7 @@ export function fakeExec(act: (process: FakeProcess) => void): Engine['exec'] {
   };
 }
 
-/** Patroni's member and the container behind it. */
+/** Returns the connection details and the container of a Patroni member. */
 export const databaseOf = (name: string): { readonly access: Access; readonly details: ContainerDetails } => ({
   access: {
     member: { name, system: 'patroni', container: `paws-${name}-1`, aliases: [] },

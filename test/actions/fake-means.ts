@@ -9,7 +9,7 @@ import { fakeControl } from '../helpers/fake-control.ts';
 
 export const seeing = (snapshot: Snapshot): Seen => ({ snapshot, report: report(snapshot) });
 
-/** Everybody has just answered. */
+/** Returns the snapshot as if every healthy member had just responded. */
 function heard(snapshot: Snapshot): Snapshot {
   const at = Date.now() + 1;
   const fresh = <T>(reading: Reading<T>): Reading<T> => (reading.status === 'ok' ? { ...reading, at } : reading);
@@ -32,7 +32,7 @@ type Parts = {
   readonly containers?: readonly ContainerDetails[];
 };
 
-/** Means on a world that is a snapshot, answers all the time, and changes when it is told to; what is sent is noted. */
+/** Fake action dependencies backed by a snapshot that refreshes constantly. `change` replaces it; calls are recorded. */
 export function fakeMeans(
   snapshot: Snapshot,
   { control: parts = {}, access = [], compose, containers = [] }: Parts = {},
@@ -88,13 +88,13 @@ export function fakeMeans(
   };
   return {
     means,
-    /** Everything that was sent to the engine, Compose and the journal. */
+    /** Every call made to the engine, Compose and the journal. */
     calls,
     change(next: Snapshot) {
       world = seeing(next);
       for (const look of looking) look();
     },
-    /** As an action is run with. */
+    /** Builds the argument of an action's `run`. */
     running(targets: readonly Target[], more: Partial<Running> = {}): Running & { readonly said: string[] } {
       const said: string[] = [];
       const say = (text: string) => said.push(text);
@@ -104,7 +104,7 @@ export function fakeMeans(
   };
 }
 
-/** The service's container, as a row of a menu is about it. */
+/** The action target for a service's container, as a menu row would provide it. */
 export const service = (name: string): Target => {
   const system = /^(etcd|patroni|redis|sentinel|haproxy|pgbouncer)/.exec(name)?.[0] as System | undefined;
   return { name, system: system ?? null, member: system === undefined ? null : name, container: `paws-${name}-1` };

@@ -5,7 +5,7 @@ import { accessTo } from '../systems/fake-server.ts';
 
 export type Asked = { readonly member: string; readonly request: string; readonly body: unknown };
 
-/** Patroni's REST interface on three members. GETs are answered by `say`, what changes something is noted. */
+/** A fake Patroni REST API on three members. `say` answers GET requests; all other requests are recorded. */
 export async function fakePatroni(options: {
   readonly config?: object;
   readonly say?: (member: string, path: string) => object;

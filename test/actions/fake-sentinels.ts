@@ -3,20 +3,21 @@ import { three } from '../drills/signals.ts';
 import { type Reply, startRedis } from '../systems/fake-redis.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
-/** What a Redis of the fake is now; tests change it. */
+/** The current state of a fake Redis node; tests mutate it. */
 export type FakeNode = {
   role: 'master' | 'slave';
   follows: string;
   priority: number;
-  /** As the Sentinel has it from its last look; left out: as it is. */
+  /** The priority from the Sentinel's last poll; defaults to the actual priority. */
   seenPriority?: number;
   offset: number;
   paused: boolean;
 };
 
 /**
- * Three Redis nodes, redis1 being master, and a Sentinel that promotes whom it prefers. `failover`: its answer; `lost` does it
- * and does not get to say so, `late` says so and does it 4.5 s later. `alone`: the project has `redis-queue4` too, a master and none of the Sentinel's business.
+ * Starts three Redis nodes (redis1 is master) and a Sentinel that promotes by priority. `failover` is its reply: `lost`
+ * fails over but drops the reply, `late` replies and fails over 4.5 s later. `alone` adds the standalone master
+ * `redis-queue4`.
  */
 export async function startSentinels({ failover = 'OK' as Reply, alone = false } = {}) {
   const nodes: Record<string, FakeNode> = {};

@@ -4,7 +4,7 @@ import { callWriter } from '../helpers/outside-writer.ts';
 import { ensureStack } from '../helpers/stack.ts';
 import { within } from '../helpers/within.ts';
 
-// What a person does to a stack that others work on: each action as the screen starts it, while a plain script writes.
+// Maintenance on a stack that is in use: each action is started as the UI would, while a plain script writes.
 
 let acting: Acting;
 let release: () => void;
@@ -27,7 +27,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  // However a test has ended: those that come later find the stack as it was.
+  // Restore the setting even after a failed test, so that later tests find the stack unchanged.
   if (patroni()?.members.some((row) => row.pendingRestart || row.postgres.maxConnections !== before)) {
     await acting.act('patroni.edit', { input: `max_connections = ${before}` });
     await acting.act('patroni.restart-pending');
@@ -39,7 +39,7 @@ afterAll(async () => {
 const patroni = () => acting.seen().report.patroni;
 const maxConnections = () => (patroni()?.members ?? []).map(({ postgres }) => postgres.maxConnections);
 
-/** Edits it, and resolves when every member waits for a restart. */
+/** Edits max_connections and resolves when every member has a pending restart. */
 async function editMaxConnections(wanted: number): Promise<number> {
   const { preview, progress, ms } = await acting.act('patroni.edit', { input: `max_connections = ${wanted}` });
   expect(preview.diff.at(-1)).toEqual({ sign: '+', text: `    max_connections: ${wanted}` });
@@ -48,7 +48,7 @@ async function editMaxConnections(wanted: number): Promise<number> {
   return ms;
 }
 
-/** Restarts those that wait, and resolves when every member has it. */
+/** Restarts the members with a pending restart and resolves when all have the new value. */
 async function applyMaxConnections(wanted: number): Promise<number> {
   const { progress, ms } = await acting.act('patroni.restart-pending');
   expect(progress.result).toMatch(/nobody waits for a restart$/);
@@ -65,14 +65,14 @@ async function applyMaxConnections(wanted: number): Promise<number> {
   return ms;
 }
 
-test('max_connections is edited, waits for a restart, and is applied', async ({ annotate }) => {
+test('a change to max_connections is pending until a restart applies it', async ({ annotate }) => {
   const wanted = (maxConnections()[0] ?? 0) + 10;
   const edited = await editMaxConnections(wanted);
   const applied = await applyMaxConnections(wanted);
   await annotate(`edited and seen to wait in ${edited} ms, applied in ${applied} ms`);
 });
 
-test('reload, and maintenance mode on and off', async () => {
+test('reload succeeds, and maintenance mode can be turned on and off', async () => {
   const leader = patroni()?.leader ?? '';
   expect((await acting.act('patroni.reload', { on: leader })).progress.stage).toBe('done');
   expect((await acting.act('patroni.pause')).progress.stage).toBe('done');
@@ -81,7 +81,7 @@ test('reload, and maintenance mode on and off', async () => {
   expect(patroni()?.paused).toBe(false);
 });
 
-test('Patroni restarts one by one under a writer, with a setting that waits: at most 5 s without a write, none lost', async ({
+test('a rolling restart of Patroni with a pending setting causes at most 5 s of write downtime and no data loss', async ({
   annotate,
 }) => {
   const wanted = (maxConnections()[0] ?? 0) - 10;
@@ -105,7 +105,7 @@ test('Patroni restarts one by one under a writer, with a setting that waits: at 
   } finally {
     await writer.remove();
   }
-  // What is lowered holds at the leader first, so those that were restarted before it wait again.
+  // A lowered value must take effect on the leader first, so replicas restarted before it need another restart.
   if (patroni()?.members.some((row) => row.pendingRestart)) await applyMaxConnections(wanted);
   expect(maxConnections()).toEqual([wanted, wanted, wanted]);
   await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');

@@ -17,7 +17,7 @@ const named = (id: string): Action => {
 const pending = (...names: readonly string[]): Snapshot =>
   having(healthySnapshot(), ...names.map((name) => claiming('patroni', name, () => ({ pendingRestart: true }))));
 
-test('what is sent is what was shown, word for word', async () => {
+test('the requests sent are exactly those shown in the preview', async () => {
   const patroni = await fakePatroni({
     onChange: () => {
       fake.change(healthySnapshot());
@@ -36,7 +36,7 @@ test('what is sent is what was shown, word for word', async () => {
   ]);
 });
 
-test('a text that was typed is sent, and not told where it is kept: it may hold a secret', async () => {
+test('a value typed by the user is sent, but redacted on the timeline because it may be a secret', async () => {
   let looks = 0;
   const patroni = await fakePatroni({ say: () => ({ dcs_last_seen: looks++ }) });
   const input = 'standby_cluster.restore_command = KEY=hush fetch';
@@ -48,7 +48,7 @@ test('a text that was typed is sent, and not told where it is kept: it may hold 
   expect([...given.said, result].join()).not.toContain('hush');
 });
 
-test('those that wait for a restart: replicas first, the leader last', async () => {
+test('pending restarts run on the replicas first and on the leader last', async () => {
   const left = new Set(['patroni2', 'patroni3']);
   const patroni = await fakePatroni({
     onChange: ({ member }) => {
@@ -66,7 +66,7 @@ test('those that wait for a restart: replicas first, the leader last', async () 
   expect(result).toBe('Postgres of patroni3 and patroni2 restarted; nobody waits for a restart');
 });
 
-test('a setting that is lowered holds at the leader first: a replica that still waits comes again after it', async () => {
+test('after a setting is lowered, a replica that is still pending restarts again after the leader', async () => {
   const left = new Set(['patroni1', 'patroni2', 'patroni3']);
   const patroni = await fakePatroni({
     say: (member) => ({ pending_restart: left.has(member) }),
@@ -81,7 +81,7 @@ test('a setting that is lowered holds at the leader first: a replica that still 
   expect(patroni.changes.map(({ member }) => member)).toEqual(['patroni3', 'patroni2', 'patroni1', 'patroni3']);
 });
 
-test('what Patroni refuses is told in its words', async () => {
+test('a rejected request is reported with Patroni’s own message', async () => {
   const patroni = await fakePatroni({
     onChange: () => ({ status: 503, body: 'restart conditions are not satisfied' }),
   });
@@ -91,7 +91,7 @@ test('what Patroni refuses is told in its words', async () => {
   );
 });
 
-test('maintenance mode is on when every member says so', async () => {
+test('entering maintenance mode completes only when every member reports it', async () => {
   const patroni = await fakePatroni({});
   const fake = fakeMeans(healthySnapshot(), patroni);
   const done = named('patroni.pause').run(fake.running([cluster('patroni')]));
@@ -109,7 +109,7 @@ test('maintenance mode is on when every member says so', async () => {
   expect(await done).toBe('Patroni is in maintenance mode: nothing is failed over');
 });
 
-test('a replica has its data anew when its Postgres is another one and streams', async () => {
+test('reinitialising a replica completes when its PostgreSQL has restarted and is streaming', async () => {
   let looks = 0;
   const patroni = await fakePatroni({
     say: () => ({ postmaster_start_time: looks++ < 2 ? 'before' : 'after', replication_state: 'streaming' }),
@@ -146,7 +146,7 @@ test('the leader is never reinitialised', () => {
   expect(named('patroni.reinitialise').unavailable(service('patroni2'), seen)).toBe('it leads: only a replica can');
 });
 
-test('the choices of a switchover are those whom Patroni would accept', async () => {
+test('a switchover offers only the candidates that Patroni would accept', async () => {
   const patroni = await fakePatroni({});
   const { running } = fakeMeans(healthySnapshot(), patroni);
   const preview = await named('patroni.switchover').preview(running([cluster('patroni')]));

@@ -30,7 +30,7 @@ function compose(ran: string[]): ComposeMeans {
   return { project: { name: 'paws', file }, with: run } as unknown as ComposeMeans;
 }
 
-test('the stack freezes from its clients to etcd, and thaws the other way round', async () => {
+test('the stack is paused from the clients down to etcd, and resumed in reverse', async () => {
   const { calls, running } = fakeMeans(healthySnapshot());
   await named('stack.pause').run(running([stack]));
   const order = calls.map((call) => /^pause paws-([a-z]+)/.exec(call)?.[1]);
@@ -46,7 +46,7 @@ test('the stack freezes from its clients to etcd, and thaws the other way round'
   expect(thawing.calls).toEqual(calls.toReversed().map((call) => call.replace('pause', 'unpause')));
 });
 
-test('stopped in the middle of freezing it says how to go on', async () => {
+test('an aborted pause reports its progress and how to recover', async () => {
   const stop = new AbortController();
   const { running } = fakeMeans(healthySnapshot(), { control: { pause: async () => stop.abort() } });
   await expect(named('stack.pause').run(running([stack], { signal: stop.signal }))).rejects.toThrow(
@@ -54,7 +54,7 @@ test('stopped in the middle of freezing it says how to go on', async () => {
   );
 });
 
-test('what is stopped is started, what is gone is made by Compose', async () => {
+test('stopped containers are started and missing ones are created by Compose', async () => {
   const snapshot = having(healthySnapshot(), stopped('redis2'), missing('sentinel3'));
   const ran: string[] = [];
   const fake = fakeMeans(snapshot, { compose: compose(ran) });
@@ -69,7 +69,7 @@ test('what is stopped is started, what is gone is made by Compose', async () => 
   ]);
 });
 
-test('a stack that does not get well is told with what is wrong', async () => {
+test('a stack that does not become healthy times out with the reason', async () => {
   const sick = having(healthySnapshot(), stopped('redis2'), noLeader);
   const { running } = fakeMeans(sick);
   await expect(named('stack.up').run(running([stack]))).rejects.toThrow(
@@ -77,7 +77,7 @@ test('a stack that does not get well is told with what is wrong', async () => {
   );
 });
 
-test('taking it down goes on where leadership cannot be moved, and says so', async () => {
+test('taking the stack down proceeds even if leadership cannot be moved', async () => {
   const ran: string[] = [];
   const fake = fakeMeans(having(healthySnapshot(), noLeader), { compose: compose(ran) });
   const given = fake.running([stack]);
@@ -89,7 +89,7 @@ test('taking it down goes on where leadership cannot be moved, and says so', asy
   expect(ran).toEqual(['compose minimal+full: down --remove-orphans']);
 });
 
-test('taking it down stops who is not in every profile first, so that none of them takes over', async () => {
+test('taking the stack down stops non-core services first, so that none of them takes over', async () => {
   const ran: string[] = [];
   const containers = ['etcd1', 'sentinel3'].map((service) =>
     containerWith({ container: { id: service, service, state: 'running' } }),
@@ -100,7 +100,7 @@ test('taking it down stops who is not in every profile first, so that none of th
   expect(ran).toEqual(['stop sentinel3', 'compose minimal+full: down --remove-orphans']);
 });
 
-test('taking it down says whose data lies in no volume, and then Enter does nothing', async () => {
+test('taking the stack down warns of data loss without a volume and defaults to cancelling', async () => {
   const etcd = containerWith({ mounts: [], container: { service: 'etcd1', image: 'etcd' } });
   const fake = fakeMeans(healthySnapshot(), { compose: compose([]), containers: [etcd] });
   const { effects, choices } = await named('stack.down').preview(fake.running([stack]));
@@ -118,12 +118,12 @@ test.each<[string, Snapshot, string | null]>([
     having(healthySnapshot(), noLeader),
     'no leader: nobody holds the leader key, so nothing can be written',
   ],
-])('a rolling restart of Patroni that is %s', async (_, snapshot, why) => {
+])('a rolling restart of Patroni needs a healthy cluster: %s', async (_, snapshot, why) => {
   const action = named('patroni.rolling-restart');
   expect(action.unavailable(cluster('patroni'), seeing(snapshot))).toBe(why);
 });
 
-test('a rolling restart ends with the leader, which hands over first', async () => {
+test('a rolling restart ends with the leader, which switches over first', async () => {
   const { means, running } = fakeMeans(healthySnapshot());
   const { seen } = running([]);
   const preview = await named('patroni.rolling-restart').preview({
@@ -141,7 +141,7 @@ test('a rolling restart ends with the leader, which hands over first', async () 
   expect(preview.choices).toEqual([{ id: 'handover', label: 'restart one by one' }]);
 });
 
-test('Sentinels restart one by one, each awaited', async () => {
+test('Sentinels restart one by one, waiting for each', async () => {
   const { calls, running } = fakeMeans(healthySnapshot());
   expect(await named('sentinel.rolling-restart').run(running([cluster('sentinel')]))).toMatch(
     /^sentinel1, sentinel2 and sentinel3 restarted one by one in \d+ s$/,

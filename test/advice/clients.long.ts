@@ -24,7 +24,7 @@ import {
   startRedis,
 } from './servers.ts';
 
-// Every string of the `o` dialog with every client that it is labelled for. No container engine is needed.
+// Tests every connection string of the `o` dialog with every client it is labelled for. Needs no container engine.
 
 beforeAll(() => Promise.all([installClients(), installServers()]).then(() => {}), 900_000);
 
@@ -49,7 +49,7 @@ function member(system: System, number: number, port: number, more: Partial<Acce
   };
 }
 
-/** Each container's service is called 127.0.0.1, so that the strings for the stack's network can be run from here. */
+/** Every service is named 127.0.0.1, so that the in-network strings also work from this machine. */
 function stringsFor(access: readonly Access[], address: string | null = null): readonly Connection[] {
   const containers = access.map(({ member: { name }, endpoint }) =>
     containerWith({
@@ -144,7 +144,7 @@ console.log(JSON.stringify(ports));`);
   expect(JSON.parse(ports)).toEqual([primary.port, standby.port, primary.port]);
 });
 
-test('every setting that advice after a drill names is accepted by its clients', { timeout: 300_000 }, async () => {
+test('every setting recommended after a drill is accepted by its clients', { timeout: 300_000 }, async () => {
   const { primary, members } = await postgresStack();
   const all = stringsFor(members);
   const base = (title: string): string => textOf(all, title).replace(/&?(target\w+|connect_timeout)=[\w-]+/g, '');
@@ -200,7 +200,7 @@ test.each([
     ],
     masterHost,
   );
-  // The list of Sentinels is one value of the properties; the last line for a key counts.
+  // The Sentinel list is only one property value, so append it to the full properties; the last line for a key wins.
   const asProperties = (one: Connection): Connection =>
     one.title === 'in its network: Sentinels'
       ? { ...one, secret: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.secret}` }

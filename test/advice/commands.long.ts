@@ -5,13 +5,13 @@ import { beforeAll, expect, test } from 'vitest';
 import { startPostgres } from '../helpers/postgres-server.ts';
 import { folderWith, installServers, startEtcd, startRedis } from './servers.ts';
 
-// Commands that the doctor and the verdict's reasons name, given to the real programs: none may end in a usage error. Whether
-// they fix the problem is tested on a live stack, in doctor/advice.long.ts.
+// Runs the commands suggested by the doctor and the verdict against the real programs; none may cause a usage error.
+// Whether they fix the problem is tested on a live stack, in doctor/advice.long.ts.
 
 beforeAll(installServers, 900_000);
 
 const root = join(import.meta.dirname, '..', '..', 'source');
-/** Without comments, and without the texts that say why a check matters or how it was made. */
+/** Source lines, without comments and without the texts that explain why a check matters or how it works. */
 const lines = globSync(join(root, '{systems,doctor}/**/*.ts'))
   .flatMap((file) => readFileSync(file, 'utf8').split('\n'))
   .filter((line) => !/^\s*(\/\/|\/?\*|why: '|literal:)|\bhow(:| =) /.test(line));
@@ -44,7 +44,7 @@ function outputOf(command: string, env: Readonly<Record<string, string>> = {}): 
   return stdout + stderr;
 }
 
-/** Options, placeholders, settings and interpolated values; a lower-case word is the sentence going on. */
+/** Matches options, placeholders, settings and interpolations; a plain lower-case token ends the command. */
 const argument = String.raw`(?: (?:(?:--[\w-]+|[\w.$\{\}]+)=[\w$\{\}…]+|--[\w-]+|[A-Z]+\b|\$\{\w+\}))*`;
 
 test('patronictl accepts every command', { timeout: 300_000 }, async () => {

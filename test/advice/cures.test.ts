@@ -20,7 +20,7 @@ test.each([
   expect(advice).not.toMatch(unwanted);
 });
 
-test('for a client whose driver is unknown, each setting names the drivers that have it', async () => {
+test('for an unknown driver, each recommended setting names the drivers that support it', async () => {
   expect(await adviceFor('node')).toMatch(
     /target_session_attrs.*\(libpq.*targetServerType.*\(JDBC.*node-postgres takes only/,
   );

@@ -53,8 +53,8 @@ console.log((await redis.info("server")).match(/tcp_port:(\\d+)/)[1]);`;
 };
 
 /**
- * No package source that the tests use has Spring. Java's own Properties class reads the text, as it does for Spring Boot, and
- * ioredis connects with the values. The property names are not verified.
+ * Spring is not available from the package sources that the tests use. Instead, Java's Properties class parses the
+ * text, as in Spring Boot, and ioredis connects with the values. The property names are not verified.
  */
 const spring: Runner = async (text, env) => {
   const lines = (await run('java', [source('ReadProperties.java')], { TEXT: text })).split('\n');
@@ -78,7 +78,7 @@ const spring: Runner = async (text, env) => {
 };
 
 export const runners: Readonly<Record<ClientName, Runner>> = {
-  // Through a shell and between single quotes, as it is pasted.
+  // Run through a shell in single quotes, as a user would paste it.
   psql: async (url) => Number(await run('sh', ['-c', `psql '${url}' -XwAtc '${portQuery}'`])),
   psycopg: async (url) =>
     Number(

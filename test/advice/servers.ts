@@ -1,4 +1,4 @@
-/** Real servers on the loopback for the tests of printed advice. Each is stopped when its test ends. */
+/** Starts real servers on localhost for the tests of printed advice. Each is stopped when its test ends. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -73,7 +73,7 @@ export async function startPostgresPair() {
   return { primary, standby };
 }
 
-/** Its health checks go to a stand-in for Patroni's REST API, which only the primary has. */
+/** Starts HAProxy with health checks against a stub of Patroni's REST API, which responds only for the primary. */
 export async function startHaproxy(standby: number, primary: number) {
   const [port, closed] = [await freePort(), await freePort()];
   const healthy = await listen(createHttpServer((_, response) => response.end()));

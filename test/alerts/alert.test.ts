@@ -6,7 +6,7 @@ const gist = (...scenes: readonly Scene[]): string[] =>
   messagesOf(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
 const noQuorum = [stopped('etcd1'), stopped('etcd3'), leaderless('etcd2')];
 
-test('a killed leader is told twice: with its cause, and with how long it took', () => {
+test('a killed leader produces two alerts: one with the cause and one with the downtime', () => {
   const messages = messagesOf([22, stopped('patroni2'), noLeader], [20]);
   expect(messages.map(({ title, text }) => `${title}\n${text}`)).toMatchInlineSnapshot(`
     [
@@ -23,7 +23,7 @@ test('a killed leader is told twice: with its cause, and with how long it took',
   expect(new Set(messages.map(({ incident }) => incident)).size).toBe(1);
 });
 
-test('what comes and goes is told once', () => {
+test('a flapping member produces a single alert', () => {
   const flap: Scene[] = [[2, stopped('redis3')], [8]];
   expect(messagesOf(...flap, ...flap, ...flap, [20])).toMatchObject([
     { event: 'opened', level: 'degraded', cause: 'redis3 killed' },
@@ -31,21 +31,21 @@ test('what comes and goes is told once', () => {
   ]);
 });
 
-test('one late answer is no news, several are', () => {
+test('one slow response sends no alert, but repeated ones do', () => {
   const late: Scene[] = [[2, silent('redis3')], [5]];
   expect(gist(...late, [30])).toEqual([]);
   expect(messagesOf(...late, [6, stopped('redis2')])).toMatchObject([{ durationMs: 5_000, members: ['redis2'] }]);
   expect(gist(...late, ...late, ...late, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
 });
 
-test('what is dragged along belongs to what drags it', () => {
+test('a cascading failure joins the alert of its root cause', () => {
   expect(gist([10, ...noQuorum], [20, ...noQuorum, noLeader], [5, noLeader], [20])).toEqual([
     'opened down etcd,patroni',
     'closed ok etcd,patroni',
   ]);
 });
 
-test('trouble that lasts hides no other', () => {
+test('a long-running alert does not hide a new failure', () => {
   const old = stopped('etcd1');
   expect(gist([60, old], [20, old, stopped('patroni2'), noLeader], [20, old])).toEqual([
     'opened degraded etcd',
@@ -54,7 +54,7 @@ test('trouble that lasts hides no other', () => {
   ]);
 });
 
-test('that it gets worse is told soon, that it gets better when it stays so', () => {
+test('a worsening is sent quickly, an improvement only once it lasts', () => {
   const old = stopped('patroni3');
   const scenes: Scene[] = [
     [60, old],
@@ -65,7 +65,7 @@ test('that it gets worse is told soon, that it gets better when it stays so', ()
   expect(gist(...scenes, [30, old]).slice(2)).toEqual(['updated degraded patroni']);
 });
 
-test('a restart in the middle loses neither cause nor beginning', () => {
+test('an alert keeps its cause and start time across a restart of paws-top', () => {
   const dead = [stopped('patroni2'), noLeader];
   expect(messagesOf([8, ...dead], { away: 4 }, [10, ...dead], [20])).toMatchObject([
     { event: 'opened' },
@@ -73,12 +73,12 @@ test('a restart in the middle loses neither cause nor beginning', () => {
   ]);
 });
 
-test('what has ended unseen is closed, and says that it was not measured', () => {
+test('an alert that ended during a monitoring gap is closed and mentions the gap', () => {
   const [, closed] = messagesOf([8, stopped('redis3')], { away: 599 }, [20]);
   expect(closed?.text).toContain('Nobody watched for 10 min 0 s');
 });
 
-test('what was wrong before the start is told by its reason', () => {
+test('a problem that predates startup is reported by its reason', () => {
   expect(messagesOf({ away: 0 }, [6, stopped('redis3')])).toMatchObject([
     { cause: null, title: expect.stringMatching(/degraded – redis3.* is stopped/) },
   ]);
@@ -91,7 +91,7 @@ test('without a cause, the text does not repeat the title, and the closing title
   expect(closed?.title).toMatch(/^paws: patroni ok again after \d+ s \(was: no leader\)$/);
 });
 
-test('nothing is over because the engine is away', () => {
+test('losing the engine does not close open alerts', () => {
   expect(gist([10, stopped('redis3')], [60, engineLost(60_000)])).toEqual([
     'opened degraded redis',
     'opened unknown engine',

@@ -5,10 +5,10 @@ import { watched } from './watched.ts';
 
 beforeAll(ensureStack);
 
-test('of two that watch one notifies; when it is killed the screen goes on, and rings as ever', async () => {
+test('only one of two processes sends alerts; when it is killed, the UI takes over and still notifies the terminal', async () => {
   const replica = (await okReport()).redis?.members.find(({ role }) => role === 'slave')?.name ?? '';
   const { receiver, env, start } = await watched();
-  // A busy machine may have more to tell.
+  // A busy machine may cause unrelated alerts, so filter them out.
   const told = () =>
     receiver.messages().filter(({ systems, members }) => systems.includes('redis') && members.includes(replica));
   const metrics = await start();
@@ -24,7 +24,7 @@ test('of two that watch one notifies; when it is killed the screen goes on, and 
   await metrics.end('SIGKILL');
   await undo();
   await eventually(() => told().find(({ event }) => event === 'closed') ?? null, 60_000);
-  // Of the recovery at least: the kill may fall into the screen's first seconds, in which it rings for nothing.
+  // Expect at least the recovery: the kill may happen in the UI's first seconds, when it sends no notifications.
   await eventually(() => screen.sent().includes('\x1b]777;notify;') || null, 10_000);
 
   expect(told().filter(({ event }) => event !== 'updated')).toMatchObject([{ event: 'opened' }, { event: 'closed' }]);

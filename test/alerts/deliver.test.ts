@@ -34,7 +34,7 @@ async function outboxFor(receiver: Receiver, { path = newPath(), deadlineMs = at
   return { ...outbox, path, said, queued: (): Message[] => JSON.parse(readFileSync(path, 'utf8')).queue };
 }
 
-test('names and reasons arrive as text at every service', async () => {
+test('names and reasons arrive as plain text at every service', async () => {
   const { url, requests } = await openReceiver();
   for (const kind of ['webhook', 'slack', 'teams', 'ntfy'] as const) {
     expect(await deliver({ kind, url, headers: { 'X-Secret': 'key' } }, opened, attempt)).toBeNull();
@@ -49,7 +49,7 @@ test('names and reasons arrive as text at every service', async () => {
   expect(Buffer.from(String(requests[3]?.headers['x-title']).slice(10, -2), 'base64').toString()).toBe(opened.title);
 });
 
-test('a command gets it as input and in variables; one that fails is run again, one that hangs is not', async () => {
+test('a command gets the message on stdin and in variables, and is retried after a failure but not after a timeout', async () => {
   const path = newPath();
   const run = (command: string, deadlineMs = 10_000) =>
     deliver({ kind: 'command', command }, opened, { ...attempt, deadlineMs });
@@ -59,7 +59,7 @@ test('a command gets it as input and in variables; one that fails is run again, 
   expect(await run('sleep 60', 100)).toMatchObject({ again: false });
 });
 
-test('after a 500 it is tried again, later each time, and the order stays', async () => {
+test('HTTP 500 is retried with backoff, and message order is preserved', async () => {
   const receiver = await openReceiver((response, count) => response.writeHead(count < 3 ? 500 : 204).end());
   const { keep, said } = await outboxFor(webhook(receiver));
   keep([], messages);
@@ -71,7 +71,7 @@ test('after a 500 it is tried again, later each time, and the order stays', asyn
   expect(third - second).toBeGreaterThan(1_900);
 });
 
-test.each([307, 400])('HTTP %i is not followed, and holds up no other message', async (status) => {
+test.each([307, 400])('HTTP %i is neither followed nor retried, and does not block later messages', async (status) => {
   const elsewhere = await openReceiver();
   const receiver = await openReceiver((response) => response.writeHead(status, { location: elsewhere.url }).end());
   const { keep, said } = await outboxFor(webhook(receiver));
@@ -107,13 +107,13 @@ test.each([
   expect(await deliver({ kind, url, headers: {} }, opened, attempt)).toMatchObject({ again });
 });
 
-test("the status counts even if the body of Slack's error never ends", async () => {
+test('the status is used even if the body of a Slack error never ends', async () => {
   const { url } = await openReceiver((response) => response.writeHead(429).write('rate'));
   const failure = await deliver({ kind: 'slack', url, headers: {} }, opened, { ...attempt, deadlineMs: 1_500 });
   expect(failure).toMatchObject({ why: 'HTTP 429', again: true });
 });
 
-test('of an answer of 1 GB no more is taken than sockets hold', async () => {
+test('a 1 GB response is not read beyond the socket buffers', async () => {
   let megabytes = 0;
   const ended = Promise.withResolvers<unknown>();
   function* gigabyte() {
@@ -125,7 +125,7 @@ test('of an answer of 1 GB no more is taken than sockets hold', async () => {
   expect(megabytes).toBeLessThan(32);
 });
 
-test('a receiver that never answers gets each message once', async () => {
+test('a receiver that never responds gets each message once', async () => {
   const receiver = await openReceiver(() => {});
   const { keep, said } = await outboxFor(webhook(receiver), { deadlineMs: 1_500 });
   keep([], messages);
@@ -133,7 +133,7 @@ test('a receiver that never answers gets each message once', async () => {
   expect(receiver.messages()).toEqual(messages);
 });
 
-test('what a slow receiver is working on is not left for the next process, unless it is refused', async () => {
+test('a message that a slow receiver is processing leaves the saved queue, and returns if it is rejected', async () => {
   const refuse = Promise.withResolvers<void>();
   const receiver = await openReceiver((response) => refuse.promise.then(() => response.writeHead(503).end()));
   const { keep, queued } = await outboxFor(webhook(receiver));
@@ -143,7 +143,7 @@ test('what a slow receiver is working on is not left for the next process, unles
   await expect.poll(queued).toEqual(messages);
 });
 
-test('the queue is bounded, has no secret, and is sent by the next process', async () => {
+test('the queue is bounded, contains no secret, and is sent by the next process', async () => {
   const receiver = await openReceiver();
   receiver.down();
   const first = await outboxFor(webhook(receiver));
@@ -161,7 +161,7 @@ test('the queue is bounded, has no secret, and is sent by the next process', asy
 });
 
 test.each(['{"version":1,"al', 'null', '{"version":2,"alerts":[],"queue":[]}'])(
-  'a queue %s is put aside',
+  'an unreadable queue file %s is moved aside',
   async (text) => {
     const path = newPath();
     writeFileSync(path, text);
@@ -170,7 +170,7 @@ test.each(['{"version":1,"al', 'null', '{"version":2,"alerts":[],"queue":[]}'])(
   },
 );
 
-test('where the disk takes nothing, messages are sent all the same', async () => {
+test('messages are still sent if the queue cannot be written to disk', async () => {
   const file = newPath();
   writeFileSync(file, '');
   const receiver = await openReceiver();
@@ -183,7 +183,7 @@ test('where the disk takes nothing, messages are sent all the same', async () =>
 const fromFile = (text: string, env: NodeJS.ProcessEnv = {}) =>
   receiverOf('webhook', env, async (kind) => parseProjectFile(`notify: ${text}`, 'file', env).notify?.(kind));
 
-test('the environment counts before the file, whose variables are needed only by who is named', async () => {
+test('the environment overrides the file, and only the selected receiver’s variables must be set', async () => {
   const text = '{ slack: $UNSET, webhook: { url: "http://localhost/$KEY", header: "X-Key: $KEY" } }';
   expect(await fromFile(text, { KEY: 'k' })).toEqual({
     kind: 'webhook',
@@ -202,7 +202,7 @@ test.each([
   ['{ webhook: [s3cret] }', '{ url, header }'],
   ['{ webhook: $s3cret }', 'not set'],
   ['{ webhook: { url: "http://localhost", header: s3cret } }', 'Name: value'],
-])('notify: %s is refused without being quoted', async (text, why) => {
+])('notify: %s is rejected without quoting the value', async (text, why) => {
   const error = await fromFile(text).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ kind: 'usage', message: expect.stringContaining(why) });
   expect(String(error)).not.toContain('s3cret');

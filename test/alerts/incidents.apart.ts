@@ -10,7 +10,7 @@ vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws
 vi.setConfig({ testTimeout: 300_000 });
 ownStack('10.221', 22_100, ['full']);
 
-/** Breaks something, waits for `meanwhile`, mends it; resolves with what the opening message is to say. */
+/** Injects a fault, waits for `meanwhile` and undoes the fault. Resolves with the expected opening message. */
 type Story = (begin: () => void, meanwhile: () => Promise<void>) => Promise<Partial<Message>>;
 
 const untilWritable = (writable: boolean) =>
@@ -78,7 +78,7 @@ for (const [name, story] of Object.entries(stories)) {
       const closed = await told('closed');
       const countedMs = 1_000 * (await metrics.value('unwritable_seconds_total{system="patroni"}'));
       expect(await metrics.end('SIGINT')).toBe(0);
-      // What was sent is not left for the next one.
+      // Check that the next process does not resend messages that were already sent.
       await (await start()).end('SIGINT');
 
       const outageMs = closed.outages.find(({ system }) => system === 'patroni')?.ms ?? 0;

@@ -33,7 +33,7 @@ function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
   return { logged, hasTurn: subscribed.promise };
 }
 
-test('stacks of one name on two engines each notify; on one engine the second notifier waits', async () => {
+test('same-named stacks on two engines both send alerts; on one engine the second notifier waits', async () => {
   const [env, { url }] = [ownState(), await openReceiver()];
   await startNotifier(env, 'ssh://a', url).hasTurn;
   await startNotifier(env, 'ssh://b', url).hasTurn;

@@ -77,7 +77,7 @@ test('the built command sends an alert to an https receiver through a tunnel tha
   expect(log()).not.toContain('tunnelled');
 });
 
-test("a proxy's refusal is not mistaken for Slack's, and the message waits", async () => {
+test('a rejection by the proxy is not mistaken for one by Slack, and the message stays queued', async () => {
   const url = `https://127.0.0.1:${await freePort()}/s3cret`;
   const failures = [
     await send(url, { HTTPS_PROXY: `http://ann:hush@${address}` }),
@@ -91,7 +91,7 @@ test("a proxy's refusal is not mistaken for Slack's, and the message waits", asy
   expect(JSON.stringify(failures)).not.toMatch(/hush|s3cret/);
 });
 
-test('a proxy that never answers is disconnected at the timeout, and the message waits', async () => {
+test('a proxy that never responds is disconnected at the timeout, and the message stays queued', async () => {
   const closed = Promise.withResolvers<unknown>();
   const silent = createServer((socket) => socket.resume().on('close', closed.resolve)).listen(0, '127.0.0.1');
   onTestFinished(() => void silent.close());

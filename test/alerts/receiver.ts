@@ -12,7 +12,7 @@ type Request = {
   readonly at: number;
 };
 
-/** A webhook on the loopback, for the length of a test. `answer` is told how many requests there have been. */
+/** Starts a webhook server on localhost for one test. `answer` receives the number of requests so far. */
 export async function openReceiver(
   answer: (response: ServerResponse, count: number) => unknown = (response) => response.end(),
 ) {

@@ -5,10 +5,10 @@ import { report as assess } from '../../source/stack/assess.ts';
 import { eventsBetween, type Known } from '../../source/stack/differences.ts';
 import { having, healthySnapshot, type Modifier, now } from '../helpers/snapshots.ts';
 
-/** For so many seconds the stack is so; `away`: nobody watches, and then another process does. */
+/** A stack state that lasts `seconds`; or `away`, a monitoring gap in seconds, after which a new process monitors. */
 export type Scene = readonly [seconds: number, ...Modifier[]] | { readonly away: number };
 
-/** What a monitor would show, a view a second, after a healthy one. */
+/** Yields the monitor's views for the scenes, one per second, starting with a healthy view. */
 export function* viewsOf(...scenes: readonly Scene[]) {
   let log = createEventLog();
   let known: Known | null = null;
@@ -43,7 +43,7 @@ export function messagesOf(...scenes: readonly Scene[]): readonly Message[] {
 export const nasty = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1)\x1b[31m\x00\u202e\nz';
 export const asText = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1) z';
 
-/** Gives the stack and a member that name. */
+/** Renames the stack and the given member to `nasty`, a name full of markup and control characters. */
 export const named =
   (member: string): Modifier =>
   (snapshot) => ({

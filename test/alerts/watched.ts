@@ -6,7 +6,7 @@ import { eventually } from '../helpers/stack.ts';
 import { runMetrics } from '../metrics/running.ts';
 import { openReceiver } from './receiver.ts';
 
-/** A receiver, and what starts a paws-top that notifies it. */
+/** Opens a webhook receiver and returns it with a function that starts a paws-top process that notifies it. */
 export async function watched() {
   const receiver = await openReceiver();
   const state = mkdtempSync(join(tmpdir(), 'paws-top-alerts-'));

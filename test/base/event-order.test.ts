@@ -8,15 +8,15 @@ const happened = (...times: readonly number[]): readonly StackEvent[] =>
   }));
 const ids = (events: readonly StackEvent[]) => inTime(events).map(({ id }) => id);
 
-test('what is told late stands where it happened; what happened at once, as it was told', () => {
+test('late events are sorted by when they happened, and simultaneous ones keep their arrival order', () => {
   expect(ids(happened(1_000, 5_000, 3_000, 3_000, 6_000))).toEqual([0, 2, 3, 1, 4]);
 });
 
-test('a clock that was put back moves nothing', () => {
+test('events are not reordered after the clock is set back', () => {
   expect(ids(happened(3_600_000, 3_601_000, 1_000, 2_000))).toEqual([0, 1, 2, 3]);
 });
 
-test('it is made once a log', () => {
+test('the sorted list is cached per log', () => {
   const log = happened(2, 1);
   expect(inTime(log)).toBe(inTime(log));
 });

@@ -16,7 +16,7 @@ describe('figures', () => {
     [999.6 * 1024, '1.0M'],
     [-2048, '-2.0k'],
     [3 * 2 ** 60, '999P'],
-  ])('%s bytes are %s', (value, text) => {
+  ])('%s bytes are formatted as %s', (value, text) => {
     expect(format.bytes(value)).toBe(text);
   });
 
@@ -32,7 +32,7 @@ describe('figures', () => {
     [9.96, '10'],
     [203.4, '203'],
     [null, '–'],
-  ])('%s percent is written %s', (value, text) => {
+  ])('%s percent is formatted as %s', (value, text) => {
     expect(format.percent(value)).toBe(text);
   });
 
@@ -50,7 +50,7 @@ describe('figures', () => {
     expect(format.age(ms)).toBe(column);
   });
 
-  test('counts are grouped, rates have a decimal when small', () => {
+  test('counts have thousands separators, and small rates have one decimal', () => {
     expect([format.count(18_204), format.count(204), format.count(1_234_567), format.count(null)]).toEqual([
       '18 204',
       '204',
@@ -65,7 +65,7 @@ describe('figures', () => {
     ]);
   });
 
-  test('names are listed as in a sentence', () => {
+  test('names are joined into an English list', () => {
     expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c'], [...'abcdefg']].map(format.list)).toEqual([
       '',
       'a',
@@ -99,7 +99,7 @@ describe('text', () => {
     }
   });
 
-  test('what is not measured is one column wide', () => {
+  test('every character on the narrow fast path is one column wide', () => {
     const symbols = Array.from({ length: 0x10000 }, (_, code) => String.fromCharCode(code)).filter((text) =>
       narrow.test(text),
     );
@@ -107,7 +107,7 @@ describe('text', () => {
     expect(symbols.filter((text) => stringWidth(text) !== 1)).toEqual([]);
   });
 
-  test('what fits is left alone, what does not says so', () => {
+  test('text that fits is unchanged, and truncated text ends in an ellipsis', () => {
     expect(format.clip('patroni1', 8)).toBe('patroni1');
     expect(format.clip('patroni1', 5)).toBe('patr…');
     expect(format.clip('patroni1', 5, '.')).toBe('patr.');
@@ -115,7 +115,7 @@ describe('text', () => {
     expect(format.pad('4', 3, 'right')).toBe('  4');
   });
 
-  test('nothing from outside steers the terminal', () => {
+  test('escape sequences and control characters are stripped from untrusted text', () => {
     expect(format.plain('\u001b[2J\u001b]0;title\u0007ok\u0000\u202e')).toBe('ok');
     expect(format.plain('two\r\nlines')).toBe('two lines');
   });
@@ -130,6 +130,6 @@ test.each([
   [3_599_400, '59m 59s'],
   [3_600_000, '1h 00m'],
   [10_920_000, '3h 02m'],
-])('%i ms have elapsed: %s', (ms, text) => {
+])('an elapsed time of %i ms is formatted as %s', (ms, text) => {
   expect(format.elapsed(ms)).toBe(text);
 });

@@ -26,7 +26,7 @@ test.each([
   expect(memberAt(members, address)?.name ?? null).toBe(name);
 });
 
-test('the value named most often wins, nobody is nobody', () => {
+test('the most frequent value wins, and only nulls give null', () => {
   expect(mostNamed(['a', 'b', null, 'b'])).toEqual({ value: 'b', votes: 2 });
   expect(mostNamed([null, null])).toBeNull();
 });
@@ -39,7 +39,7 @@ test.each([
   ['FIRST 1 (a, b)', 'on', 1, ['a', 'b']],
   ['ANY 1 ("a b",c)', 'quorum', 1, ['a b', 'c']],
   ['*', 'on', 1, ['*']],
-])('synchronous_standby_names %j asks for %s', (setting, mode, needed, names) => {
+])('synchronous_standby_names %j is parsed as mode %s', (setting, mode, needed, names) => {
   expect(parseSyncNames(setting)).toEqual({ mode, needed, names });
 });
 
@@ -53,11 +53,11 @@ test.each([
   ['quorum', 4, 3, 2, 4, 1],
   ['quorum', 0, 0, 1, 2, 0],
 ] as const)(
-  'mode %s with %i candidates, %i confirming, %i of %i: %i',
+  'mode %s with %i candidates, %i sync standbys and quorum %i of %i tolerates %i failures',
   (mode, candidates, confirming, needed, of, tolerance) => {
     const voters = { mode, candidates, confirming, quorum: { needed, of } };
     expect(patroniTolerance({ ...voters, strict: false })).toBe(tolerance);
-    // Then the last but one is needed to confirm what the last one writes.
+    // In strict mode, one more standby must remain to confirm the new leader's commits.
     const strict = mode === 'off' || mode === null ? tolerance : Math.max(0, Math.min(tolerance, candidates - 1));
     expect(patroniTolerance({ ...voters, strict: true })).toBe(strict);
   },

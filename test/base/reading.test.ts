@@ -7,7 +7,7 @@ const refused = { ...timeout, kind: 'refused' } as const;
 const at = (now: number, attempts: Parameters<typeof judge<string>>[0] = answered, present = true) =>
   judge(attempts, now, 1_000, present).status;
 
-test('an answer is ok, then stale, then failed, by its age in intervals', () => {
+test('a reading is ok, then stale, then failed, depending on its age in poll intervals', () => {
   expect([10_000, 11_500, 11_501, 12_500, 12_501].map((now) => at(now))).toEqual([
     'ok',
     'ok',
@@ -17,22 +17,22 @@ test('an answer is ok, then stale, then failed, by its age in intervals', () => 
   ]);
 });
 
-test('a missed deadline makes it stale at once, a refusal failed at once', () => {
+test('a timeout makes a reading stale immediately, and a refused connection makes it failed', () => {
   expect(at(10_100, { ...answered, problem: timeout })).toBe('stale');
   expect(at(10_100, { ...answered, problem: refused })).toBe('failed');
 });
 
-test('before the first answer it is stale, and failed once it went wrong', () => {
+test('before the first response a reading is stale, and failed after an error', () => {
   const never = { value: null, at: null, tookMs: null, problem: null };
   expect(at(10_000, never)).toBe('stale');
   expect(at(10_000, { ...never, problem: timeout })).toBe('failed');
 });
 
-test('nobody there is absent whatever was known, and the value is kept', () => {
+test('the reading of an absent member is absent and keeps its last value', () => {
   expect(judge(answered, 10_000, 1_000, false)).toMatchObject({ status: 'absent', value: 'leader' });
 });
 
-test('the next change is when the status differs, and never again after failed', () => {
+test('the predicted time of the next status change is exact, and null once the reading has failed', () => {
   for (const now of [10_000, 11_000, 11_600, 12_400]) {
     const next = nextChange(answered, now, 1_000);
     expect(next).not.toBeNull();

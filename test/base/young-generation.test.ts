@@ -18,7 +18,7 @@ const shrunk = size();
 for (let turn = 0; turn < 500 && size() < start; turn++) work(await sleep(10));
 console.log(JSON.stringify({ start, busy, shrunk, end: size() }));`;
 
-test('the young generation grows no further, but grows back after V8 has shrunk it', async () => {
+test('the young generation stops growing, but grows back after V8 has shrunk it', async () => {
   const { stdout } = await runCli(['--expose-gc', '--input-type=module', '-e', script], { command: process.execPath });
   const { start, busy, shrunk, end } = JSON.parse(stdout);
   expect(busy).toBe(start);

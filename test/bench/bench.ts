@@ -3,8 +3,8 @@ import { addIdleContainers } from './idle-containers.ts';
 import { type Figures, idleEngineCpu, measure, type Subject } from './measure.ts';
 
 /**
- * What paws-top costs, beside `docker stats` in the same run, as a Markdown table. The stack must be up.
- * `npm run bench -- --seconds 30 --idle 200`
+ * Measures the resource usage of paws-top and `docker stats` in one run and prints a Markdown table. The stack must be
+ * up. `npm run bench -- --seconds 30 --idle 200`
  */
 const { values } = parseArgs({
   options: { seconds: { type: 'string', default: '30' }, idle: { type: 'string', default: '0' } },
@@ -43,7 +43,7 @@ try {
     say(`starting ${idle} idle containers`);
     removeIdle = await addIdleContainers(idle);
   }
-  // Before, between and after, because health checks make the engine's own load uneven.
+  // Measure the idle engine before, between and after, because health checks make its load uneven.
   const idles = [await alone()];
   const measured: { name: string; figures: Figures }[] = [];
   for (const subject of subjects) {

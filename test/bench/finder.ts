@@ -3,8 +3,8 @@ import { createBuffer, defaultBounds } from '../../source/logs/buffer.ts';
 import { createFinder } from '../../source/logs/finder/finder.ts';
 
 /**
- * What a search costs, as a Markdown table: 100,000 kept lines of 100 bytes, patterns typed key by key, while nothing comes and
- * while 10,000 lines a second come, which is measured without a search first. `node test/bench/finder.ts`
+ * Benchmarks log search on 100,000 buffered lines of 100 bytes, with patterns typed key by key, both idle and at 10,000
+ * new lines per second (with a no-search baseline). Prints a Markdown table. `node test/bench/finder.ts`
  */
 const rate = 10_000;
 const frameMs = 100;
@@ -22,7 +22,7 @@ const buffer = createBuffer(defaultBounds);
 const finder = createFinder(buffer);
 const levels = ['LOG', 'LOG', 'LOG', 'ERROR', 'FATAL'];
 let written = 0;
-/** The thread by itself does not. */
+/** Keeps the process alive; the search worker thread does not. */
 const keepAlive = setInterval(() => {}, 60_000);
 
 function write(lines: number): void {
@@ -34,7 +34,7 @@ function write(lines: number): void {
   }
 }
 
-/** Ms from the key to the complete answer; null when it was typed over before that. */
+/** Returns the ms from a key press to the complete result; null if the pattern was replaced before that. */
 function answered(pattern: string): Promise<number | null> {
   const begun = performance.now();
   return new Promise((resolve) => {
@@ -50,7 +50,7 @@ function answered(pattern: string): Promise<number | null> {
   });
 }
 
-/** Types everything, a key each `keyMs`, or as soon as the last is answered. */
+/** Types all patterns, one key every `everyMs`, or, if that is 0, as soon as the previous search completes. */
 async function type(everyMs: number): Promise<(number | null)[]> {
   const times: Promise<number | null>[] = [];
   for (const pattern of typed) {
@@ -69,7 +69,7 @@ function told(what: string, times: readonly (number | null)[]): string {
   return `| ${what} | ${times.length} | ${times.length - sorted.length} | ${at(0.5)} | ${at(0.99)} | ${at(1)} |`;
 }
 
-/** Lines come at the rate, and are settled once a frame, until `stop`. Resolves with % of one core: all threads, and this one. */
+/** Writes lines at `rate`, settled once per frame. The returned stop function gives CPU %: all threads, main thread. */
 function flood(): () => { readonly all: number; readonly own: number } {
   const begun = performance.now();
   const all = process.cpuUsage();

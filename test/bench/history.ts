@@ -6,8 +6,8 @@ import { simulated } from '../helpers/simulated.ts';
 import { quantile } from './quantile.ts';
 
 /**
- * Days of a stack, asked once a second, through what is kept of them in memory: by a clock of its own, so that two days
- * take some minutes. Says what it takes in memory after each, and what a poll costs.
+ * Feeds days of one-second polls into the in-memory history on a simulated clock, so two days take a few minutes.
+ * Prints the memory usage and the cost per poll every six simulated hours.
  * `npm run bench:history -- [DAYS] [MORE CONTAINERS]`
  */
 const [days = 2, more = 0] = process.argv.slice(2).map(Number);
@@ -18,7 +18,7 @@ const MiB = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)} MiB`;
 
 async function tell(hours: number): Promise<void> {
   for (let wait = 0; wait < 20; wait += 1) await turn();
-  // What was deflated is let go by its finalizer, a turn after it was found to be garbage.
+  // Compressed buffers are freed by a finalizer, one event loop turn after they are collected.
   for (let times = 0; times < 3; times += 1) {
     global.gc?.();
     await turn();
@@ -43,7 +43,7 @@ for (let second = 0; second <= days * 86_400; second += 1) {
   past.keep(snapshot, report);
   recordMs.push(recorded - started);
   keepMs.push(performance.now() - recorded);
-  // What is deflated aside needs a turn.
+  // Background compression needs an event loop turn.
   if (second % 60 === 0) await turn();
   if (second > 0 && second % (6 * 3_600) === 0) await tell(second / 3_600);
 }

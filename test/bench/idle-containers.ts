@@ -4,12 +4,12 @@ const label = 'paws-top.bench';
 const atOnce = 8;
 
 /**
- * Starts containers that do nothing, as members of the stack's project, so that they are listed and sampled like any
- * other. Returns how to remove them; to be called whatever happens.
+ * Starts idle containers in the stack's project, so that they are listed and sampled like any other. Returns a cleanup
+ * function that must always be called.
  */
 export async function addIdleContainers(count: number): Promise<() => Promise<void>> {
   const docker = new Docker();
-  await removeIdleContainers(docker); // of a run that was killed
+  await removeIdleContainers(docker); // left over from a killed run
   const image = await anImageOfTheStack(docker);
   const remove = () => removeIdleContainers(docker);
   try {
@@ -45,7 +45,7 @@ async function removeIdleContainers(docker: Docker): Promise<void> {
   await inBatches(found, ({ Id }) => docker.getContainer(Id).remove({ force: true, v: true }));
 }
 
-/** The smallest, so that what is measured is the number of containers. */
+/** Uses the stack's smallest image (Redis), so that the benchmark measures only the number of containers. */
 async function anImageOfTheStack(docker: Docker): Promise<string> {
   const running = await docker.listContainers({ filters: { label: ['com.docker.compose.project=paws'] } });
   const redis = running.find(({ Labels }) => Labels['com.docker.compose.service']?.startsWith('redis'));

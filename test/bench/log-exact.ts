@@ -8,13 +8,13 @@ export type ExactFigures = {
   readonly lines: number;
   readonly missing: number;
   readonly doubled: number;
-  /** Lines that stood before one that was written earlier. */
+  /** The number of lines that arrived after a line that was written later. */
   readonly misplaced: number;
   readonly ownCpu: number;
   readonly mostBytes: number;
 };
 
-/** Every line of a flood as `paws-top logs --json` gives it, by its number. */
+/** Checks by sequence number that `paws-top logs --json` prints every line of a log flood exactly once. */
 export async function exact(rate: number, seconds: number): Promise<ExactFigures> {
   const generator = await startGenerator({ rate, seconds });
   const child = spawn(process.execPath, [cli, 'logs', generator.service, '--json', '--project', 'paws'], {

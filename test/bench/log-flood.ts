@@ -6,23 +6,23 @@ import { cpuMeter, engineProcesses, family, memory } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 export type FloodOptions = {
-  /** Lines a second. */
+  /** Lines per second. */
   readonly rate: number;
   readonly seconds: number;
-  /** Bytes a second that the link carries; undefined: any number. */
+  /** Bandwidth of the link to the terminal, in bytes per second; undefined for unlimited. */
   readonly link: number | undefined;
 };
 
-/** Times in ms, sizes in bytes, CPU in percent of one core; null: it has none. */
+/** Times are in ms, sizes in bytes and CPU in percent of one core. null means not applicable. */
 export type FloodFigures = {
   readonly ownCpu: number;
   readonly engineCpu: number;
   readonly bytesPerSecond: number;
-  /** Of the newest line on screen, sampled all the time. */
+  /** Age of the newest line on screen, sampled continuously. */
   readonly age: Quantiles;
   readonly keys: Quantiles | null;
   readonly resident: { readonly start: number; readonly end: number; readonly most: number };
-  /** Bytes on the way to the terminal, the most seen. */
+  /** The peak number of bytes in transit to the terminal. */
   readonly underWay: number;
 };
 export type Quantiles = {
@@ -38,8 +38,8 @@ const sampleMs = 50;
 const presses = 120;
 
 /**
- * Follows a service that writes at a rate: a window without a key, then keys at moments that have nothing to do with the
- * program's own rhythm. `finish` sees the screen when the last line has been written and nothing was closed yet.
+ * Follows a service that logs at `rate`: first a window without input, then key presses at random times. `finish` gets
+ * the terminal after the measurements, before anything is closed.
  */
 export async function flood(
   subject: LogSubject,
@@ -61,7 +61,7 @@ export async function flood(
     const own = cpuMeter(pids);
     const engine = cpuMeter(engineProcesses());
     while (performance.now() - begun < seconds * 1_000) {
-      // Off the beat of whatever is drawn at a beat.
+      // Add jitter, so that sampling does not synchronise with the frame rate.
       await pause(sampleMs + Math.random() * sampleMs);
       const newest = subject.newest(terminal);
       if (newest !== null) ages.push(now() - newest.at);
@@ -94,7 +94,7 @@ export async function flood(
 const residentOf = (pids: readonly number[]): number =>
   pids.reduce((sum, pid) => sum + (memory(pid).residentBytes || 0), 0);
 
-/** From a key to the bytes that show it. */
+/** Measures the latency from each key press to the output that shows its effect. */
 async function pressKeys(terminal: PtyTerminal, keys: NonNullable<LogSubject['keys']>): Promise<number[]> {
   const latencies: number[] = [];
   for (let press = 0; press < (keys.length === 0 ? 0 : presses); press++) {

@@ -6,16 +6,16 @@ import { selectService } from '../helpers/select-service.ts';
 
 /** Times in ms. */
 export type HistoryFigures = {
-  /** From its start to the last line, and to its end. */
+  /** Time from the start of `docker compose logs` to its last line, and to its exit. */
   readonly compose: { readonly lastLineMs: number; readonly endMs: number };
-  /** From opening the log to the last line on screen, and until the oldest line that is kept shows on the key for it. */
+  /** Time from opening the log until the last line is on screen, and until jumping to the oldest buffered line shows it. */
   readonly pawsTop: { readonly lastLineMs: number; readonly oldestMs: number };
 };
 
-/** The most lines that are kept by default. */
+/** The default maximum number of buffered lines. */
 const kept = 100_000;
 
-/** So many lines of one service, all written before anybody looks: how long until the last of them is seen. */
+/** Writes `lines` log lines in advance, then measures how long it takes until the last one is displayed. */
 export async function history(lines: number): Promise<HistoryFigures> {
   const generator = await startGenerator({ history: lines });
   const number = (index: number) => String(index).padStart(10, '0');

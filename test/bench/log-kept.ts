@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { lineOf } from '../helpers/log-generator.ts';
 import type { PtyTerminal } from '../helpers/pty.ts';
 
-/** What is in the buffer when the last line has been written. */
+/** The contents of the log buffer after the last line has been written. */
 export type Kept = {
-  /** Lines that were kept, and those that fell out, together: as many as were written, if none is missing or doubled. */
+  /** Buffered plus evicted lines; equals the number written if none is missing or duplicated. */
   readonly counted: number;
   readonly saved: number;
-  /** Of the saved lines, the pairs that are not a number and the next one. */
+  /** The number of adjacent saved lines whose sequence numbers are not consecutive. */
   readonly gaps: number;
   readonly hasLast: boolean;
 };
 
-/** Waits for the last line, then saves all that is kept and reads it back. */
+/** Waits for the last line, then saves the buffer to a file and reads it back. */
 export async function keptLines(terminal: PtyTerminal, lines: number): Promise<Kept> {
   const last = String(lines - 1).padStart(10, '0');
   await terminal.waitFor((screen) => screen.includes(last), 60_000);

@@ -2,14 +2,14 @@ import { lineOf } from '../helpers/log-generator.ts';
 import { openTerminal, type PtyTerminal, type TerminalOptions } from '../helpers/pty.ts';
 import { selectService } from '../helpers/select-service.ts';
 
-/** What shows the lines of one service as they come. */
+/** A program under test that displays a service's log live. */
 export type LogSubject = {
   readonly name: string;
-  /** Opened, with lines of that service on screen. */
+  /** Opens the program and resolves once lines of that service are on screen. */
   open(service: string, options: TerminalOptions): Promise<PtyTerminal>;
-  /** The newest line it has shown: its number and when it was written, epoch ms; null: none. */
+  /** Returns the newest displayed line's number and write time (epoch ms); null if there is none. */
   newest(terminal: PtyTerminal): { readonly number: number; readonly at: number } | null;
-  /** A key and what shows it, by turns; null: it takes none. */
+  /** Keys to press in rotation, each with a check for its effect on screen; null if the program takes no keys. */
   readonly keys: readonly { readonly chord: string; readonly shows: (screen: string) => boolean }[] | null;
   readonly quit: readonly string[];
 };
@@ -47,7 +47,7 @@ export const composeLogs: LogSubject = {
       command: 'docker',
       args: ['compose', '-p', 'paws', 'logs', '-f', '--tail', '100', service],
       ...options,
-      // It writes so much that drawing it here would be what is measured.
+      // It prints so much that terminal emulation would dominate the measurement.
       emulate: false,
     });
     await terminal.waitFor(() => lineOf.test(terminal.sent()), 30_000);

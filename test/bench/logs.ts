@@ -8,8 +8,8 @@ import { keptLines } from './log-kept.ts';
 import { composeLogs, pawsTop } from './log-subjects.ts';
 
 /**
- * What following a flood of lines costs, beside `docker compose logs -f` in the same run, as Markdown tables. The stack must
- * be up. `npm run bench:logs -- --rate 10000 --minutes 5`; `--only flood|exact|link|history` runs a part of it.
+ * Measures the cost of following a log flood with paws-top and `docker compose logs -f`, as Markdown tables. The stack
+ * must be up. `npm run bench:logs -- --rate 10000 --minutes 5`; `--only flood|exact|link|history` runs one part.
  */
 const { values } = parseArgs({
   options: {

@@ -10,12 +10,12 @@ export type Subject = {
   readonly args?: readonly string[];
   /** Whether all of its data is on screen. */
   readonly live: (screen: string) => boolean;
-  /** Two keys that move the selection there and back; null: it takes no keys. */
+  /** Two keys that move the selection forward and back; null if the program takes no keys. */
   readonly keys: { readonly there: string; readonly back: string } | null;
   readonly quit: string;
 };
 
-/** Times in ms, rates per second, sizes in bytes; CPU in percent of one core. null: it has none. */
+/** Times are in ms, rates per second, sizes in bytes and CPU in percent of one core. null means not applicable. */
 export type Figures = {
   readonly firstFrameMs: number;
   readonly liveMs: number;
@@ -32,13 +32,13 @@ export type Figures = {
 const settleMs = 3_000;
 const presses = 100;
 
-/** What the engine uses when nobody asks it anything but the stack's own health checks. */
+/** Measures the engine's CPU usage when it only runs the stack's own health checks. */
 export async function idleEngineCpu(seconds: number): Promise<number> {
   const { percent } = await window(seconds, []);
   return percent.engine;
 }
 
-/** Starts the subject, watches it settle, measures a window of `seconds` without touching it, then presses its keys. */
+/** Starts the program, lets it settle, measures it for `seconds` without input, then measures key latency. */
 export async function measure(subject: Subject, seconds: number): Promise<Figures> {
   const begun = now();
   const terminal = openTerminal({
@@ -48,7 +48,7 @@ export async function measure(subject: Subject, seconds: number): Promise<Figure
   try {
     const firstFrameMs = (await terminal.waitFor(/\S/, 30_000)) - begun;
     const liveMs = (await terminal.waitFor(subject.live, 60_000)) - begun;
-    await pause(settleMs); // what starting costs is not what running costs
+    await pause(settleMs); // exclude the startup cost
     const bytesBefore = terminal.bytes();
     const { percent, seconds: measured } = await window(seconds, [terminal.pid]);
     const bytesPerSecond = (terminal.bytes() - bytesBefore) / measured;
@@ -71,7 +71,7 @@ export async function measure(subject: Subject, seconds: number): Promise<Figure
   }
 }
 
-/** Processor time over a window, of processes and of the engine, in percent of one core. */
+/** Measures the CPU usage of the given processes and of the engine over a time window, in percent of one core. */
 async function window(seconds: number, pids: readonly number[]) {
   const begun = performance.now();
   const own = cpuMeter(pids);
@@ -82,7 +82,7 @@ async function window(seconds: number, pids: readonly number[]) {
   return { seconds: elapsed / 1_000, percent: { own: (own() / elapsed) * 100, engine: (engine() / elapsed) * 100 } };
 }
 
-/** From a key to the bytes that show it, at moments that have nothing to do with the program's own rhythm. */
+/** Measures the latency from each key press to its output, at irregular times independent of the frame rate. */
 async function pressKeys(terminal: PtyTerminal, keys: NonNullable<Subject['keys']>): Promise<number[]> {
   const latencies: number[] = [];
   for (let press = 0; press < presses; press++) {

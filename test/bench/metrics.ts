@@ -1,4 +1,4 @@
-/** What `metrics` costs on the running stack, scraped every 5 s, beside the screen and `events --follow` at the same time. */
+/** Measures the cost of `metrics`, scraped every 5 s, alongside the UI and `events --follow` on the running stack. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { loadavg } from 'node:os';

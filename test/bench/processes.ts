@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 /** Kernel ticks per second, as /proc counts processor time; 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
 
-/** Processor time of a process and its finished children so far, in ms; null when it is gone (proc(5), fields 14–17). */
+/** CPU time of a process and its exited children, in ms; null if the process is gone (proc(5), fields 14–17). */
 export function cpuMs(pid: number): number | null {
   const stat = read(`/proc/${pid}/stat`);
   if (stat === null) return null;
@@ -12,7 +12,7 @@ export function cpuMs(pid: number): number | null {
   return (ticks * 1_000) / ticksPerSecond;
 }
 
-/** Resident memory now, its peak, and its share where pages are shared, in bytes. */
+/** Returns a process's current RSS, peak RSS and proportional set size (PSS), in bytes. */
 export function memory(pid: number): { residentBytes: number; peakBytes: number; shareBytes: number } {
   const status = read(`/proc/${pid}/status`) ?? '';
   const share = read(`/proc/${pid}/smaps_rollup`) ?? '';
@@ -23,7 +23,7 @@ export function memory(pid: number): { residentBytes: number; peakBytes: number;
   };
 }
 
-/** A process and all that it has started, and they. */
+/** Returns a process and all its descendants. */
 export function family(pid: number): number[] {
   const parents = readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -46,7 +46,7 @@ export function engineProcesses(): number[] {
     .filter((pid) => /^(dockerd|containerd|docker-proxy|podman|conmon)/.test(read(`/proc/${pid}/comm`) ?? ''));
 }
 
-/** Starts to count; the result tells the processor time that those of the processes which are still there used since, in ms. */
+/** Starts a meter. The returned function gives the CPU time in ms that the still running processes have used since. */
 export function cpuMeter(pids: readonly number[]): () => number {
   const before = new Map(pids.map((pid) => [pid, cpuMs(pid)]));
   return () =>
@@ -60,7 +60,7 @@ function read(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');
   } catch {
-    return null; // gone, or not ours to read
+    return null; // the process is gone, or permission is denied
   }
 }
 

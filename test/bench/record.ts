@@ -15,9 +15,9 @@ import { simulated } from '../helpers/simulated.ts';
 import { quantile } from './quantile.ts';
 
 /**
- * An hour, then a day, of a stack of 13 members recorded by a clock of its own: what that costs and how large it is, and how
- * soon a moment in the middle shows. The stack is made up, or what FILE has, a recording of a real one, over and over.
- * `npm run bench:record -- [FILE]`. Exits 0 when all is within what is promised.
+ * Records an hour and a day of a 13-member stack on a simulated clock, and measures CPU, file size and seek time. The
+ * stack is simulated, or loops the real recording in FILE.
+ * `npm run bench:record -- [FILE]`. Exits 0 if all results are within the promised limits.
  */
 const [file] = process.argv.slice(2);
 const promised = { corePercent: 0.5, dayMB: 50, openMs: 300, showMs: 1_000 };
@@ -28,7 +28,7 @@ process.once('exit', () => rmSync(folder, { recursive: true }));
 const real = file === undefined ? null : snapshotsOf(openRecording(file).past);
 const stackAt = (second: number): Snapshot => (real === null ? simulated(second) : again(real, second));
 
-/** One a second, as the recording had it in force. */
+/** Samples the recording's snapshots once per second. */
 function snapshotsOf(past: Past): readonly Snapshot[] {
   const { from, to } = past.range ?? { from: 0, to: -1 };
   const taken: Snapshot[] = [];
@@ -39,7 +39,7 @@ function snapshotsOf(past: Past): readonly Snapshot[] {
   return taken;
 }
 
-/** The same seconds over and over, each time later. */
+/** Loops the recorded snapshots, shifting their timestamps forward on each pass. */
 function again(taken: readonly Snapshot[], second: number): Snapshot {
   const [first, nth] = [taken[0], taken[second % taken.length]];
   if (first === undefined || nth === undefined) throw new Error('nothing in the recording');
@@ -53,7 +53,7 @@ function again(taken: readonly Snapshot[], second: number): Snapshot {
   return { ...(later(nth) as Snapshot), at: first.at + second * 1_000 };
 }
 
-/** Records so many seconds; CPU without what makes them up. */
+/** Records `seconds` of snapshots. The CPU time excludes generating them. */
 async function recorded(path: string, seconds: number): Promise<{ cpuMs: number; bytes: number }> {
   const store = createStore();
   const report = assess(stackAt(0));
@@ -65,7 +65,7 @@ async function recorded(path: string, seconds: number): Promise<{ cpuMs: number;
   let micros = 0;
   for (let from = 0; from < seconds; from += 60) {
     const minute = Array.from({ length: Math.min(60, seconds - from) }, (_, second) => stackAt(from + second));
-    // The screen keeps it whether somebody records or not.
+    // Not measured: the UI keeps this history whether or not it is recording.
     for (const snapshot of minute) history.record(assess(snapshot), snapshot.at);
     const before = process.cpuUsage();
     for (const snapshot of minute) {
@@ -112,7 +112,7 @@ const sparksMs = median(() => {
   recording.historyAt(middle, later).series('cpu:paws-etcd1-1');
   recording.close();
 });
-/** From the start of a process that prints a report to its end; one without a report is none. */
+/** Measures the total run time of a command that prints a report. Throws if it prints none. */
 const shown = (args: readonly string[]): number =>
   median(() => {
     const { stdout, stderr } = spawnSync(process.execPath, [cli, ...args], { encoding: 'utf8', timeout: 20_000 });

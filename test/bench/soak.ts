@@ -5,21 +5,21 @@ import { status } from '../helpers/stack.ts';
 import { memory } from './processes.ts';
 
 /**
- * Drills in a row by one process, with its memory after each as the system has it. The stack must be up, and nobody else at
- * it. `npm run soak -- --seed 7 --steps 20`. Exits 0 when all were healed, the stack is ok and nothing is left behind.
+ * Runs many drills in one process and prints its RSS after each. The stack must be up and otherwise unused. `npm run
+ * soak -- --seed 7 --steps 20`. Exits 0 if every drill was healed, the stack is ok and nothing is left behind.
  */
 const { values } = parseArgs({
   options: { seed: { type: 'string', default: '7' }, steps: { type: 'string', default: '20' } },
 });
 const { seed, steps } = values;
 const sampleMs = 250;
-/** A drill takes half a minute, and the longest two. */
+/** A typical drill takes half a minute, and the longest takes two minutes. */
 const patienceMs = Number(steps) * 150_000;
 
 const running = startDrill(['random', '--seed', seed, '--steps', steps, '--yes', '--json'], patienceMs);
 process.once('SIGINT', () => void running.end().then(() => process.exit(130)));
 
-/** By drill: the last that was seen before the next one began, and the most; bytes. */
+/** Per drill: the last RSS sample before the next drill began, and the peak, in bytes. */
 const residents: { last: number; most: number }[] = [];
 const timer = setInterval(() => {
   const { residentBytes } = memory(running.pid);

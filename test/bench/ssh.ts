@@ -1,4 +1,4 @@
-/** The screen on the engine's own machine, over ssh, and 200 ms away, all at the same time. `npm run bench:ssh -- --minutes 10` */
+/** Compares the UI locally, over ssh, and over ssh with 200 ms latency. `npm run bench:ssh -- --minutes 10` */
 import { Console } from 'node:console';
 import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,7 +30,7 @@ const logins = (): readonly string[] => globSync(`${folder}/*/control`);
 async function watch(machine: Machine, args: readonly string[]) {
   const [begun, before] = [now(), logins()];
   const terminal = terminalOn(machine, args, { env: { TMPDIR: folder } });
-  // ssh makes its control socket as soon as it is let in.
+  // ssh creates its control socket as soon as the login succeeds.
   while (machine === desk && logins().every((one) => before.includes(one))) await sleep(10);
   const connected = now();
   const firstData = await terminal.waitFor(/etcd1 +running/, 60_000);
@@ -43,7 +43,7 @@ const ways = [
   ['ssh', desk, near],
   ['ssh, 200 ms', desk, ['--host', 'ssh://far']],
 ] as const;
-await sleep(20_000); // until the stack has come to rest
+await sleep(20_000); // let the stack settle
 for (const [way, machine, args] of ways) {
   const starts: Awaited<ReturnType<typeof watch>>[] = [];
   while (starts.length < 5) {
@@ -68,7 +68,7 @@ for (const [way, machine, args] of ways) {
   });
   screens.push({ way, terminal, words });
 }
-await sleep(10_000); // until the hour before is on the timeline
+await sleep(10_000); // wait until the past hour's events are on the timeline
 const events = (screen: string): number => Number(/(\d+) events?/.exec(screen)?.[1]);
 const meters = screens.map((screen) => ({
   ...screen,

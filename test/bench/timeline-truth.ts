@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 
-/** Something that happened, as its source itself has it. Times are epoch ms. */
+/** A ground-truth event, as recorded by its own source. Times are epoch ms. */
 export type Fact = { readonly at: number; readonly what: string };
 
 const containerActions: Readonly<Record<string, (attributes: Record<string, string>) => string>> = {
@@ -13,7 +13,7 @@ const containerActions: Readonly<Record<string, (attributes: Record<string, stri
   'health_status: unhealthy': () => 'unhealthy',
 };
 
-/** What the engine tells of the stack's containers, `redis1 ended 137`, from now on: by a stream of its own, since it keeps only 256 events. */
+/** Collects container events from now on (`redis1 ended 137`). Uses a stream, since the engine keeps only 256 events. */
 export async function listenToEngine(docker: Docker, project: string): Promise<{ facts: Fact[]; end(): void }> {
   const filters = JSON.stringify({ type: ['container'], label: [`com.docker.compose.project=${project}`] });
   const stream = (await docker.getEvents({ filters })) as NodeJS.ReadableStream & { destroy(): void };
@@ -27,7 +27,7 @@ export async function listenToEngine(docker: Docker, project: string): Promise<{
       const { Action, Actor, timeNano } = JSON.parse(line);
       const say = containerActions[Action];
       const service = Actor.Attributes['com.docker.compose.service'];
-      // Helpers that are run beside a container carry the project too, and no service.
+      // Sidecar helper containers have the project label too, but no service.
       if (say === undefined || service === undefined) continue;
       facts.push({ at: timeNano / 1e6, what: `${service} ${say(Actor.Attributes)}` });
       asked.get(service)?.abort();
@@ -48,8 +48,8 @@ export async function listenToEngine(docker: Docker, project: string): Promise<{
 }
 
 /**
- * Whether a check fails before anything else is told of the container: who was paused is unhealthy by that alone, so that Docker
- * has nothing to tell of checks that then really fail. Asked, it says so.
+ * Polls whether a health check fails before the container's next event. Pausing already marks a container unhealthy, so
+ * Docker emits no event for checks that really fail afterwards; only inspecting it shows them.
  */
 async function failsInSilence(container: Docker.Container, signal: AbortSignal): Promise<boolean> {
   while (!signal.aborted) {
@@ -65,13 +65,13 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 type KeyChange = { readonly revision: number; readonly key: string; readonly value: string | null };
 
-/** Revision of etcd's store now. */
+/** Returns the current revision of etcd's store. */
 export async function revisionAt(url: string): Promise<number> {
   const { header } = await post(url, '/v3/kv/range', { key: base64('x') });
   return Number(header.revision);
 }
 
-/** Every change of Patroni's leader, failover and history keys from a revision to another, as etcd has kept it. */
+/** Reads every change of Patroni's leader, failover and history keys between two revisions from etcd. */
 export async function keyChanges(url: string, from: number, to: number): Promise<readonly KeyChange[]> {
   const ending = new AbortController();
   const timer = setTimeout(() => ending.abort(), 5_000);
@@ -102,7 +102,7 @@ export async function keyChanges(url: string, from: number, to: number): Promise
       if (seen >= to) break;
     }
   } catch (error) {
-    if (!ending.signal.aborted) throw error; // nothing more came: that was all
+    if (!ending.signal.aborted) throw error; // a timeout means there are no more changes
   } finally {
     clearTimeout(timer);
     ending.abort();
@@ -120,7 +120,7 @@ async function post(url: string, path: string, body: object): Promise<any> {
   return response.json();
 }
 
-/** Who holds the leader key one after the other, `gone` where nobody does; a change that changes nothing is none. */
+/** Lists the successive holders of the leader key, with `gone` for none. Writes of an unchanged value are skipped. */
 export function leadersOf(changes: readonly KeyChange[], first: string | null): readonly string[] {
   let holder = first;
   return changes.flatMap(({ key, value }) => {
@@ -130,7 +130,7 @@ export function leadersOf(changes: readonly KeyChange[], first: string | null): 
   });
 }
 
-/** New timelines, as Patroni's history has them. */
+/** Lists the new timelines in Patroni's history. */
 export function timelinesOf(changes: readonly KeyChange[], before: number): readonly string[] {
   const last = changes.findLast(({ key, value }) => key === 'history' && value !== null);
   if (last === undefined) return [];
@@ -142,7 +142,7 @@ export function timelinesOf(changes: readonly KeyChange[], before: number): read
 
 export type Said = Fact & { readonly by: string };
 
-/** Lines of the Sentinels' logs about their master since then, in the order of time: `+switch-master redis1 redis2`, `+sdown redis1`. */
+/** Reads the Sentinels' log lines about the master, sorted by time: `+switch-master redis1 redis2`, `+sdown redis1`. */
 export async function sentinelLines(
   docker: Docker,
   containers: readonly { name: string; id: string }[],
@@ -176,7 +176,7 @@ export async function sentinelLines(
   return all.flat().toSorted((a, b) => a.at - b.at);
 }
 
-/** Docker's frames, without their heads. */
+/** Decodes Docker's multiplexed log frames, dropping their headers. */
 function textOf(raw: Buffer): string {
   const parts: string[] = [];
   for (let at = 0; at + 8 <= raw.length; ) {
@@ -187,7 +187,7 @@ function textOf(raw: Buffer): string {
   return parts.join('');
 }
 
-/** Masters one after the other, as the Sentinels have switched to them; what several say within 15 s is one. */
+/** Lists the successive masters. Reports of the same switch within 15 s count as one. */
 export function switchesOf(lines: readonly Said[]): readonly string[] {
   let last: Said | null = null;
   return lines.flatMap((line) => {
@@ -199,7 +199,7 @@ export function switchesOf(lines: readonly Said[]): readonly string[] {
   });
 }
 
-/** When the first of them held a master to be down, and the last no longer did: `+ redis1`, `− redis1`. */
+/** Lists when the first Sentinel marked a master down and when the last one cleared it: `+ redis1`, `− redis1`. */
 export function opinionsOf(lines: readonly Said[], flag: 'sdown' | 'odown'): readonly string[] {
   const holding = new Map<string, Set<string>>();
   return lines.flatMap(({ by, what }) => {

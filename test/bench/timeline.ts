@@ -1,7 +1,7 @@
 /**
- * Twenty drills of all kinds, each a process of its own, while `events --follow --json` listens: everything that the engine,
- * etcd, Patroni and the Sentinels themselves have of that time against the timeline. Nothing may be missing, nothing twice.
- * On the stack that PAWS_PROJECT names; takes about a quarter of an hour. `node test/bench/timeline.ts [DRILL…]`
+ * Runs twenty varied drills, each in its own process, and compares the output of `events --follow --json` with the
+ * records of the engine, etcd, Patroni and the Sentinels. No event may be missing or duplicated. Uses the stack in
+ * PAWS_PROJECT and takes about 15 minutes. `node test/bench/timeline.ts [DRILL…]`
  */
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -71,7 +71,7 @@ const lines = (): Line[] =>
     .map((line) => JSON.parse(line))
     .filter((line) => line.incident === undefined && line.past !== true);
 while (lines().length === 0) await sleep(200);
-await sleep(2_000); // the watches stand
+await sleep(2_000); // wait until the watches are established
 
 const engine = await listenToEngine(docker, project);
 const since = Date.now();
@@ -105,7 +105,7 @@ if (process.env.PAWS_BENCH_OUT !== undefined) {
   writeFileSync(process.env.PAWS_BENCH_OUT, JSON.stringify({ events, engine: engine.facts, changes, said }, null, 1));
 }
 
-/** Answers to a question one after the other; null, which only polls tell of somebody who is away, and a return from it, left out. */
+/** Lists a topic's successive values. Skips null, which polls report for an unreachable member, and the return from it. */
 function answers(
   topic: string,
   first: string | null | undefined,
@@ -148,7 +148,7 @@ const told = events.flatMap(({ source, text: words }) => {
   return [`${subject} ${what === 'recreated' ? 'started' : what}`];
 });
 
-/** By subject where there are several, since the order across containers is the engine's business. */
+/** Groups by container, because the order across containers is up to the engine. */
 const bySubject = (words: readonly string[]) =>
   words.toSorted((a, b) => (a.split(' ')[0] ?? '').localeCompare(b.split(' ')[0] ?? ''));
 const firstLeader = before.patroni?.leader ?? null;
@@ -191,7 +191,7 @@ for (const [what, expected, seen] of rows) {
 process.stdout.write(`\n${events.length} events in ${Math.round((Date.now() - since) / 1_000)} s\n`);
 process.exit(wrong === 0 ? 0 : 1);
 
-/** What is in one and not in the other, each in its order: by the longest sequence that both have. */
+/** Diffs the two sequences by their longest common subsequence, and returns the lost and the duplicated entries. */
 function compared(expected: readonly string[], seen: readonly string[]) {
   const width = seen.length + 1;
   const longest = new Uint16Array((expected.length + 1) * width);

@@ -19,11 +19,11 @@ const journalIn = (env: NodeJS.ProcessEnv, mend: Mend = async () => null) =>
     engine: 'unix:///var/run/docker.sock',
     program: [process.execPath, '-e', standIn],
   });
-/** In place of this program: a dead-man that only says that it is there. */
+/** A stub watchdog that replaces paws-top and only reports that it is ready. */
 const standIn = "console.log('ready')";
 const busy = `process ${process.pid} is running a drill, or changing the stack: wait until it is done`;
 
-test('of two that would change the stack at once one does; parts of one change may overlap', async () => {
+test('only one of two concurrent changes gets the lock, but parts of one change may overlap', async () => {
   const env = ownState();
   const [one, other] = [journalIn(env), journalIn(env)];
   const whole = await one.keep('change of profile to minimal', []);
@@ -40,7 +40,7 @@ test('of two that would change the stack at once one does; parts of one change m
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);
 });
 
-test('nothing is changed under a drill, which has nothing in the journal before it breaks something', async () => {
+test('a change is refused while a drill holds the lock, even before the drill has journaled a fault', async () => {
   const env = ownState();
   const drilling = (await tryLock(join(stackDir(env, 'shop'), 'drilling'))) as Lock;
   const journal = journalIn(env);
@@ -50,7 +50,7 @@ test('nothing is changed under a drill, which has nothing in the journal before 
   await (await journal.keep('change of profile to minimal', []))();
 });
 
-test('what is changed for a while is only begun where another process stands by to put it back', async () => {
+test('a temporary change starts only if the watchdog that would undo it is running', async () => {
   const env = ownState();
   const undo = [
     { op: 'patroni-settle', name: 'synchronous_node_count', patch: { synchronous_node_count: null } },
@@ -68,7 +68,7 @@ test('what is changed for a while is only begun where another process stands by 
   await release();
 });
 
-test('what could not be put back hinders no later change, which puts it back before anything else', async () => {
+test('a failed undo does not block a later change, which retries the undo first', async () => {
   const env = ownState();
   const undo = [{ op: 'redis-settle', name: 'replica-priority', priorities: [] }] as const;
   let answers = false;

@@ -7,11 +7,11 @@ import { commandHelp, helpText } from '../../source/commands/help.ts';
 
 const parse = (...argv: string[]) => parseArguments(argv, () => '1.2.3');
 
-test('nothing said means the screen with the flags that a bare start assumes', () => {
+test('no arguments select the UI with the default flags', () => {
   expect(parse()).toEqual({ command: null, words: [], flags: defaultFlags });
 });
 
-test('flags may stand before and after the command, and take a value either way', () => {
+test('flags may come before or after the command, with or without = before the value', () => {
   const flags = { ...defaultFlags, project: 'shop', json: true, interval: 2_000 };
   expect(parse('--project', 'shop', 'status', '--json', '--interval=2000')).toEqual({
     command: 'status',
@@ -20,21 +20,21 @@ test('flags may stand before and after the command, and take a value either way'
   });
 });
 
-test('seconds of the command line are milliseconds inside', () => {
+test('seconds on the command line are converted to milliseconds', () => {
   expect(parse('status', '--wait', '--timeout', '5')).toMatchObject({ flags: { wait: true, timeout: 5_000 } });
 });
 
-test('a time longer than a timer can wait is the longest that it can', () => {
+test('a duration beyond the timer limit is capped', () => {
   expect(parse('status', '--timeout', '99999999')).toMatchObject({ flags: { timeout: 2 ** 31 - 1 } });
 });
 
-test('what is on by default is denied by its own word', () => {
+test('flags that are on by default are turned off with --no-', () => {
   expect(parse('--no-color', '--no-heal')).toMatchObject({ flags: { color: false, heal: false } });
   expect(parse('--no-mouse')).toMatchObject({ flags: { mouse: false } });
   expect(parse('replay', 'demo', '--no-mouse')).toMatchObject({ flags: { mouse: false } });
 });
 
-test('logs follow unless denied, events when asked: each is told of its own word', () => {
+test('logs follows by default and events only with --follow, and help shows the matching form', () => {
   expect(parse('logs', '--no-follow')).toMatchObject({ flags: { follow: false } });
   expect(parse('logs', '--follow')).toMatchObject({ flags: { follow: true } });
   expect(parse('events', '--follow')).toMatchObject({ flags: { follow: true } });
@@ -45,24 +45,24 @@ test('logs follow unless denied, events when asked: each is told of its own word
   expect(helpText()).toMatch(/\[--no-follow\][\s\S]*\[--follow\]/);
 });
 
-test('what is read from is a directory of logs, and elsewhere a file', () => {
+test('--from takes a directory for logs and a file for other commands', () => {
   expect(helpText().match(/--from [A-Z]+/g)).toEqual(['--from FILE', '--from FILE', '--from DIR', '--from FILE']);
   expect(() => parse('logs', '--from=')).toThrow('--from takes a directory');
   expect(() => parse('events', '--from=')).toThrow('--from takes the file of a recording');
 });
 
-test('a profile is a word of up', () => {
+test('up takes a profile as its argument', () => {
   expect(parse('up', 'minimal')).toMatchObject({ command: 'up', words: ['minimal'] });
 });
 
-test('help and version are texts, wherever they stand', () => {
+test('--help and --version return text in any position', () => {
   expect(parse('status', '--version')).toEqual({ text: '1.2.3' });
   expect(parse('--help')).toEqual({ text: helpText() });
   expect(parse('help')).toEqual({ text: helpText() });
   for (const name of Object.keys(commands)) expect(helpText()).toContain(`paws-top ${name}`);
 });
 
-test.each(Object.keys(commands))('help %s says the same as --help behind it, and fits on a screen', (name) => {
+test.each(Object.keys(commands))('help %s matches --help for that command and fits on a screen', (name) => {
   const text = commandHelp(name) ?? '';
   expect(parse('help', name)).toEqual({ text });
   expect(parse(name, '--help')).toEqual({ text });
@@ -72,7 +72,7 @@ test.each(Object.keys(commands))('help %s says the same as --help behind it, and
 });
 
 test.each(Object.entries(commands).flatMap(([name, { examples }]) => examples.map((example) => [example, name])))(
-  'the example "%s" is one that is understood',
+  'the example "%s" parses',
   (example, name) => {
     expect(parse(...(/paws-top ([^)|#]*)/.exec(example)?.[1] ?? '').trim().split(' '))).toMatchObject(
       ['help', 'completion'].includes(name) ? { text: expect.any(String) } : { command: name },
@@ -96,7 +96,7 @@ test.each([
   [['status', '--timeout', '-1'], /--timeout takes seconds, more than 0/],
   [['--project'], /--project needs a value/],
   [['--project', '--json'], /--(json|project)/],
-])('%j is refused in one line that says what is allowed', (argv, message) => {
+])('%j is rejected with a one-line message that states what is allowed', (argv, message) => {
   let said = '';
   try {
     parse(...argv);
@@ -108,12 +108,12 @@ test.each([
   expect(said).not.toContain('\n');
 });
 
-test('metrics asks less often than the screen, unless it is told to', () => {
+test('metrics polls less often than the UI unless --interval is given', () => {
   expect(parse('metrics')).toMatchObject({ flags: { interval: 3_000 } });
   expect(parse('metrics', '--interval=1000')).toMatchObject({ flags: { interval: 1_000 } });
 });
 
-test('--notify takes one way of the terminal, and receivers; without a screen only those', () => {
+test('--notify takes one terminal notification plus receivers, and only receivers for metrics', () => {
   expect(parse('--notify', 'bell', '--notify', 'slack')).toMatchObject({ flags: { notify: ['bell', 'slack'] } });
   expect(() => parse('--notify', 'bell', '--notify', 'osc9')).toThrow('only one of');
   expect(() => parse('metrics', '--notify', 'bell')).toThrow('--notify takes webhook');

@@ -13,7 +13,7 @@ const bin = join(folder, 'bin');
 const work = join(folder, 'work');
 const env = { HOME: folder, ZDOTDIR: folder, XDG_CONFIG_HOME: folder, PATH: `${bin}${delimiter}${process.env.PATH}` };
 
-/** How each shell is started with nothing but ours, and what its start-up file says. */
+/** For each shell: the arguments that start it with only the test's configuration, and its startup file. */
 const shells = {
   bash: {
     args: ['--noprofile', '--rcfile', join(folder, 'bashrc')],
@@ -26,7 +26,7 @@ const shells = {
   },
 } as const;
 type Shell = keyof typeof shells;
-/** Bash is everywhere; the others are tried where they are. */
+/** Bash is always tested; the other shells only if they are installed. */
 const there = (Object.keys(shells) as Shell[]).filter((shell) => {
   if (shell === 'bash') return true;
   return (process.env.PATH ?? '').split(delimiter).some((at) => isThere(join(at, shell)));
@@ -79,7 +79,7 @@ test.each(there)('%s completes commands, drills, services and files', async (she
     ['logs --archive no', 'paws-top logs --archive notes/'],
     [`logs --project ${project} shop-`, `paws-top logs --project ${project} shop-db `],
   ] as const) {
-    // What is typed before the shell reads is echoed by the terminal, and stands in the way.
+    // Wait for the prompt: the terminal would echo earlier input and garble the screen.
     await terminal.waitFor((screen) => screen.trimEnd().split('\n').at(-1)?.trimEnd() === '>', 30_000);
     terminal.press(`paws-top ${typed}`);
     terminal.press('Tab');

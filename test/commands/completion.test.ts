@@ -24,11 +24,11 @@ test.each([
   ['files', ['drill', '--file', ''], [':file']],
   ['files of a command', ['backup', 'st'], [':file']],
   ['a directory, where the same flag takes a file elsewhere', ['logs', '--from', ''], [':directory']],
-])('offered are %s', async (_, words, expected) => {
+])('completion offers %s', async (_, words, expected) => {
   expect(await offered(...words)).toEqual(expected);
 });
 
-test('without an engine there is nothing to offer, and nothing to say', async () => {
+test('without an engine or compose file, lookups return nothing and do not fail', async () => {
   const look = lookupIn({ ...process.env, DOCKER_HOST: 'unix:///nowhere/engine.sock' });
   expect(await look('service', {})).toEqual([]);
   expect(await look('profile', { composeFile: '/nowhere/compose.yaml' })).toEqual([]);

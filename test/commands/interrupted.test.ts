@@ -11,7 +11,7 @@ import { within } from '../helpers/within.ts';
 const cli = join(import.meta.dirname, '../../source/cli.ts');
 
 test.each(['SIGINT', 'SIGTERM'] as const)(
-  '%s ends down within a second, though what it runs stays',
+  '%s ends down within a second, even if its child process ignores the signal',
   async (signal) => {
     const folder = mkdtempSync(join(tmpdir(), 'paws-top-interrupted-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));

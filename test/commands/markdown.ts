@@ -26,7 +26,7 @@ const section = (name: string, command: Command): string[] => [
   '```',
 ];
 
-/** What `paws-top help` says of each command, for the page of the commands. */
+/** Renders the help of all commands as Markdown, for the command reference page. */
 export const commandsMarkdown = (): string =>
   [
     '| command | does |',

@@ -3,7 +3,7 @@ import { defaultFlags } from '../../source/commands/flags.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { ownState } from '../drills/journal-entries.ts';
 
-test('only who travels in time has what was kept in memory', async () => {
+test('past states are kept in memory only with keepsPast', async () => {
   const flags = { ...defaultFlags, host: 'unix:///nowhere/docker.sock' };
   const seen = async (keepsPast: boolean) => {
     const monitor = openMonitor({ flags, env: ownState(), whole: true, keepsPast });

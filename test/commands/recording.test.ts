@@ -18,27 +18,30 @@ test.each([
   ['5m', now + 3_300_000],
   [clock(now + 61_000), now + 61_000],
   [new Date(now + 61_250).toISOString(), now + 61_250],
-])('--at %s is a moment of the recording', (typed, at) => {
+])('--at %s resolves to a time in the recording', (typed, at) => {
   expect(parseAt(typed, range)).toBe(at);
 });
 
-test('a time of day has no milliseconds, so the second in which it begins is its beginning', () => {
+test('a time of day within the recording’s first second resolves to its start', () => {
   expect(parseAt(clock(now), { from: now + 730, to: now + 60_000 })).toBe(now + 730);
 });
 
-test.each(['', 'yesterday', '+21:10', '90', '+', '25:00'])('--at %j gets a line that says what it takes', (typed) => {
+test.each(['', 'yesterday', '+21:10', '90', '+', '25:00'])('--at %j is rejected with the accepted formats', (typed) => {
   expect(() => parseAt(typed, range)).toThrow(
     expect.objectContaining({ kind: 'usage', message: expect.stringMatching(/^--at takes \+90s .*, not "/) }),
   );
 });
 
-test.each(['+2h', '2h', '2020-01-01'])('--at %s is outside, and the line says what is inside', (typed) => {
-  expect(() => parseAt(typed, range)).toThrow(
-    /is not in this recording, which goes from 2026-01-1\d .* to 2026-01-1\d /,
-  );
-});
+test.each(['+2h', '2h', '2020-01-01'])(
+  '--at %s is outside the recording, and the error shows the valid range',
+  (typed) => {
+    expect(() => parseAt(typed, range)).toThrow(
+      /is not in this recording, which goes from 2026-01-1\d .* to 2026-01-1\d /,
+    );
+  },
+);
 
-/** A stack that loses a member after a second. */
+/** Records a stack that loses a member after one second. */
 async function recorded() {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
@@ -56,7 +59,7 @@ async function printed(path: string, at?: string, json = true) {
   return { code: await statusFrom(path, { at, wait: false }, options), text: texts.join(''), said };
 }
 
-test('status of a recording is the report that was served then, and exits with its verdict', async () => {
+test('status on a recording prints the report of that time and exits with its verdict', async () => {
   const { path, served } = await recorded();
   for (const [at, index, code] of [
     ['+0s', 0, 0],
@@ -70,7 +73,7 @@ test('status of a recording is the report that was served then, and exits with i
   expect((await printed(path, '+1s', false)).text).toMatch(/^DEGRADED /);
 });
 
-test('of a time in which nothing was recorded it is said that the report is of before', async () => {
+test('status for a gap in the recording warns that it shows the last earlier report', async () => {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
   for (const ms of [0, 1_000, 8 * 3_600_000]) publish(seenAt(ms));
@@ -83,12 +86,12 @@ test('of a time in which nothing was recorded it is said that the report is of b
   expect((await printed(path, '+3s')).said).toEqual([]);
 });
 
-test('a recording called demo could not be played by that name, and is refused', async () => {
+test('recording to the name demo is refused, because replay could not open it', async () => {
   const means = { flags: {}, words: ['demo'], env: {} } as unknown as CommandMeans;
   await expect(record(means)).rejects.toThrow(/name another file, or \.\/demo$/);
 });
 
-test('what is wrong with a file is said, and nothing is printed', async () => {
+test('an invalid file, or --wait with --from, is reported as an error', async () => {
   const path = newPath();
   writeFileSync(path, 'something else');
   await expect(printed(path)).rejects.toThrow(/is no recording of paws-top/);

@@ -1,6 +1,6 @@
 /**
- * What a terminal showed, and when: the lines of an asciicast, version 2 (docs.asciinema.org/manual/asciicast/v2), with
- * output (`o`) and markers (`m`). Times are seconds since its start.
+ * A terminal recording in asciicast version 2 format (docs.asciinema.org/manual/asciicast/v2), with output (`o`) and
+ * marker (`m`) events. Times are seconds since the start.
  */
 export type Asciicast = {
   readonly columns: number;
@@ -10,10 +10,10 @@ export type Asciicast = {
 };
 export type CastEvent = { readonly at: number; readonly kind: 'o' | 'm'; readonly text: string };
 
-/** Players cut what is idle for longer, seconds. */
+/** Players shorten pauses that are longer than this, in seconds. */
 const idleLimit = 2;
 
-/** The file: a header in the first line, then a line for each event. */
+/** Serialises a recording: a header line, then one line per event. */
 export function writeAsciicast({ columns, rows, title, events }: Asciicast): string {
   const header = {
     version: 2,
@@ -27,7 +27,7 @@ export function writeAsciicast({ columns, rows, title, events }: Asciicast): str
   return `${[JSON.stringify(header), ...lines].join('\n')}\n`;
 }
 
-/** Reads such a file; events of other kinds (input, resize) are left out. Throws where it is none. */
+/** Parses an asciicast file, skipping other event kinds (input, resize). Throws if it is not version 2. */
 export function readAsciicast(text: string): Asciicast {
   const [first = '', ...rest] = text.trimEnd().split('\n');
   const header = JSON.parse(first) as { version?: number; width?: number; height?: number; title?: string };

@@ -1,4 +1,4 @@
-/** Colours of the picture, `0xrrggbb`: the sixteen of a dark terminal, and what frames it on a light and on a dark page. */
+/** The GIF's colours as `0xrrggbb`: a dark terminal theme, and a frame that works on both light and dark pages. */
 export const colours = {
   background: 0x10151d,
   foreground: 0xd3dae3,
@@ -14,7 +14,7 @@ const ansi = [
   0xf2cc60, 0xa5d6ff, 0xe2c5ff, 0x8ae8ee, 0xffffff,
 ];
 
-/** Colour `index` of a terminal's 256: the sixteen, a cube of six by six by six, and greys. */
+/** Returns a colour of the 256-colour terminal palette: 16 basic colours, a 6×6×6 cube, and greys. */
 export function terminalColour(index: number): number {
   const basic = ansi[index];
   if (basic !== undefined) return basic;
@@ -24,7 +24,7 @@ export function terminalColour(index: number): number {
   return (level(Math.floor(cube / 36)) << 16) | (level(Math.floor(cube / 6) % 6) << 8) | level(cube % 6);
 }
 
-/** `share` of the one over the rest of the other. */
+/** Blends two colours, with `share` as the opacity of `over`. */
 export function blend(over: number, under: number, share: number): number {
   const channel = (shift: number) => {
     const [a, b] = [(over >> shift) & 0xff, (under >> shift) & 0xff];
@@ -33,7 +33,7 @@ export function blend(over: number, under: number, share: number): number {
   return channel(16) | channel(8) | channel(0);
 }
 
-/** Gives colours their index in one palette, in the order in which they come; past `limit` the nearest that is there. */
+/** Assigns palette indices to colours in order of first use. Beyond `limit`, the nearest existing colour is used. */
 export function createPalette(limit: number) {
   const indices = new Map<number, number>();
   const nearest = (colour: number): number => {

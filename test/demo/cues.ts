@@ -1,6 +1,6 @@
 import type { Asciicast, CastEvent } from './asciicast.ts';
 
-/** What comes next, after `ms` of the film in which really `realMs` went by. */
+/** One playback step. It happens after `ms` of playback time, which corresponds to `realMs` of recorded time. */
 export type Step = {
   readonly ms: number;
   readonly realMs: number;
@@ -9,9 +9,9 @@ export type Step = {
 };
 
 /**
- * A recording with its time directed by the cues among its markers: `cut` starts the film (what was drawn before is there
- * at once), `speed N` lets time go that much faster, `hold MS` shows the picture for longer than it stood. The others are
- * passed on: `say TEXT`, `key NAME`, `type LETTER`, `chapter NAME`, `end`.
+ * Retimes a recording by the cues in its markers: `cut` starts playback (earlier output appears at once), `speed N`
+ * plays N times faster, and `hold MS` freezes the picture. Other cues are passed through: `say TEXT`, `key NAME`, `type
+ * LETTER`, `chapter NAME`, `end`.
  */
 export function directed({ events }: Asciicast): readonly Step[] {
   const steps: Step[] = [];
@@ -33,7 +33,7 @@ export function directed({ events }: Asciicast): readonly Step[] {
   return steps;
 }
 
-/** The recording as directed, to be played; of its markers the chapters. */
+/** Returns the retimed recording as a playable asciicast, keeping only the chapter markers. */
 export function cutOf(cast: Asciicast): Asciicast {
   const events: CastEvent[] = [];
   let [at, before] = [0, ''];

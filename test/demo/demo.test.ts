@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, '..', '..');
 const gif = join(root, 'demo.gif');
 const cast = join(import.meta.dirname, 'walk-through.cast');
 
-/** What the screen showed in a recording, all frames in one text. */
+/** Returns all distinct frames of a recording as one text. */
 async function shownIn({ columns, rows, events }: Asciicast): Promise<string> {
   const screen = emulator(columns, rows);
   const frames = new Set<string>();
@@ -24,7 +24,7 @@ async function shownIn({ columns, rows, events }: Asciicast): Promise<string> {
   return [...frames].join('\n');
 }
 
-test('demo.gif: under 3 MB, plays for half a minute or more, again and again, its first and last picture whole', () => {
+test('demo.gif is under 3 MB, loops, plays for 25 to 60 s, and its first and last frames decode completely', () => {
   expect(statSync(gif).size).toBeLessThan(3_000_000);
   const { version, width, height, loops, frames } = readGif(readFileSync(gif));
   expect({ version, loops }).toEqual({ version: 'GIF89a', loops: 0 });
@@ -33,7 +33,7 @@ test('demo.gif: under 3 MB, plays for half a minute or more, again and again, it
   const seconds = frames.reduce((sum, { delayMs }) => sum + delayMs, 0) / 1_000;
   expect(seconds).toBeGreaterThan(25);
   expect(seconds).toBeLessThan(60);
-  expect(Math.min(...frames.map(({ delayMs }) => delayMs))).toBeGreaterThanOrEqual(120); // 8 a second
+  expect(Math.min(...frames.map(({ delayMs }) => delayMs))).toBeGreaterThanOrEqual(120); // about 8 frames per second at most
   for (const frame of [frames[0], frames.at(-1)]) {
     expect(frame?.pixels().length).toBe((frame?.box.width ?? 0) * (frame?.box.height ?? 0));
   }
@@ -48,7 +48,7 @@ test('the README shows it before its first section', () => {
   expect(introduction).toMatch(/^!\[.+\]\(demo\.gif\)$/m);
 });
 
-test('the walk-through: under 1 MB, its chapters in order, each screen in it, and no password', async () => {
+test('the walk-through is under 1 MB, has its chapters in sequence, shows every screen and contains no password', async () => {
   expect(statSync(cast).size).toBeLessThan(1_000_000);
   const text = readFileSync(cast, 'utf8');
   expect(JSON.parse(text.split('\n')[0] ?? '')).toMatchObject({
@@ -83,7 +83,7 @@ test('the walk-through: under 1 MB, its chapters in order, each screen in it, an
 
 const clock = (seconds: number) => `\x1b[?2026h\x1b[H\x1b[32m● OK\x1b[39m ${seconds} ★▁⣿╭\x1b[?2026l`;
 
-/** Ten seconds in which a terminal shows one thing after the other. */
+/** A ten-second recording with a few frames and cues. */
 const short: Asciicast = {
   columns: 20,
   rows: 3,
@@ -96,22 +96,22 @@ const short: Asciicast = {
     { at: 4, kind: 'o', text: clock(4) },
     { at: 6, kind: 'm', text: 'speed 1' },
     { at: 6, kind: 'm', text: 'hold 3000' },
-    // In the midst of a frame, that is not painted before it is whole.
+    // An incomplete frame, which must not be rendered until it is complete.
     { at: 7, kind: 'o', text: '\x1b[?2026h\x1b[2J' },
     { at: 8, kind: 'o', text: clock(8) },
     { at: 10, kind: 'm', text: 'end' },
   ],
 };
 
-test('a film: speed and holds count, what stands still is one frame, and the text is where it was', async () => {
+test('the GIF honours speed and hold cues, merges unchanged frames and keeps the text in place', async () => {
   const { width, height, frames } = readGif(await filmOf(short, openGlyphs(8)));
   expect({ width, height }).toEqual({ width: 20 * 8 + 24, height: 3 * 16 + 16 + 48 });
   const total = frames.reduce((sum, { delayMs }) => sum + delayMs, 0);
   expect(Math.abs(total - (1_000 + 1_000 + 3_000 + 4_000))).toBeLessThanOrEqual(120);
-  // The first is whole; where only the clock and the strip change, a part is written.
+  // The first frame is complete; later frames contain only the changed region (the clock and the strip).
   expect(frames[0]?.box).toEqual({ left: 0, top: 0, width, height });
   expect(frames.slice(1).every(({ box }) => box.width * box.height < width * height)).toBe(true);
-  // Blank is nowhere: each picture has as much on its screen as the first, give or take a digit.
+  // No frame is blank: each has about as many drawn pixels as the first, give or take a digit.
   const inked = picturesOf(frames, width, height).map((picture) => {
     const line = picture.subarray(width * 12, width * (12 + 16));
     return line.filter((pixel, index) => pixel !== line[5] && index % width > 5 && index % width < width - 5).length;
@@ -131,7 +131,7 @@ function picturesOf(frames: ReturnType<typeof readGif>['frames'], width: number,
   });
 }
 
-test('a recording as directed can be played: from the cut on, with its chapters, and read back as it was written', () => {
+test('an edited recording starts at the cut, keeps its chapters and survives a write and read round trip', () => {
   const played = readAsciicast(writeAsciicast(cutOf(short)));
   expect(played.events.map(({ at, kind }) => [at, kind])).toEqual([
     [0, 'o'],
@@ -144,6 +144,6 @@ test('a recording as directed can be played: from the cut on, with its chapters,
   expect(() => readAsciicast('{"version":1}\n')).toThrow(/version 2/);
 });
 
-test('a character that the font does not have is no hole in the picture but an error', () => {
+test('a character that is missing from the font throws instead of leaving a gap', () => {
   expect(() => openGlyphs(8).of('\u{10ffff}', false)).toThrow(/the font has no/);
 });

@@ -17,9 +17,9 @@ import { record } from './stage.ts';
 import { walkThrough } from './walk-through.ts';
 
 /**
- * Records demo.gif (or with --cast the walk-through, with --recording what `paws-top replay demo` plays) from the real screen
- * on the real stack, which is brought up where it isn't. `--keep FILE` keeps what the terminal showed, `--from FILE` makes the
- * GIF of that without any stack.
+ * Records demo.gif from the real UI on the real stack, starting the stack if necessary. `--cast` records the
+ * walk-through instead, and `--recording` the file that `paws-top replay demo` plays. `--keep FILE` saves the terminal
+ * output, and `--from FILE` renders the GIF from such a file without a stack.
  */
 const { values } = parseArgs({
   options: {
@@ -33,7 +33,7 @@ const { values } = parseArgs({
 });
 const { project } = values;
 const size = { columns: 110, rows: 35 };
-/** Pixels that a character is wide: twice what the README shows, for screens with fine pixels. */
+/** The width of a character in pixels: twice the size shown in the README, for high-density displays. */
 const cellWidth = 12;
 const root = join(import.meta.dirname, '..', '..');
 const say = (text: string) => process.stderr.write(`${text}\n`);
@@ -60,7 +60,7 @@ async function makeCast(path: string): Promise<void> {
   say(`${path}: ${(text.length / 1e6).toFixed(2)} MB`);
 }
 
-/** A few seconds in which all is well, the Patroni leader killed, and a few seconds after it is whole again. */
+/** Records a few healthy seconds, a Patroni leader kill, and a few seconds after the recovery. */
 async function makeRecording(path: string): Promise<void> {
   await bringUp();
   await rm(path, { force: true });
@@ -83,7 +83,7 @@ async function bringUp(): Promise<void> {
   await run(['status', '--wait', '--timeout', '100'], 110_000);
 }
 
-/** Plays on the healthy full stack, and leaves it so. */
+/** Records a scenario on the healthy full stack, and waits until the stack is healthy again. */
 async function played(title: string, play: Parameters<typeof record>[1]): Promise<Asciicast> {
   await bringUp();
   say('recording');

@@ -5,15 +5,15 @@ import { type Frame, writeGif } from './gif.ts';
 import type { Glyphs } from './glyphs.ts';
 import { createPainter, type Strip } from './painter.ts';
 
-/** Between two frames, film time. GIF counts in hundredths of a second. */
+/** Time between two frames, in playback time. GIF delays are in hundredths of a second. */
 const slotMs = 120;
-/** How long a key stays on the strip, film time. */
+/** How long a pressed key stays in the caption strip, in playback time. */
 const keyMs = 1_400;
 
 /**
- * Makes a GIF of a recording, as its cues direct (see `directed`): `say TEXT` puts a caption below the screen, `key NAME` a
- * key, `type LETTER` adds to one; how much faster time goes is told there. No frame is painted while the program is in the
- * midst of drawing one.
+ * Renders a recording as a GIF, following its cues (see `directed`). `say TEXT` shows a caption below the screen, `key
+ * NAME` shows a key, `type LETTER` appends to that key, and `speed N` shows the speed-up. No frame is captured while
+ * the program is partway through drawing one.
  */
 export async function filmOf(cast: Asciicast, glyphs: Glyphs): Promise<Uint8Array> {
   const painter = createPainter(glyphs, cast.columns, cast.rows);
@@ -34,7 +34,7 @@ export async function filmOf(cast: Asciicast, glyphs: Glyphs): Promise<Uint8Arra
     if (same) frames[frames.length - 1] = { picture: last.picture, delayMs: last.delayMs + wanted * slotMs };
     else frames.push({ picture, delayMs: wanted * slotMs });
   };
-  /** The film goes on by `ms`, in which really `realMs` went by, with the screen as it is. */
+  /** Advances playback by `ms`, which corresponds to `realMs` of real time, without changing the screen. */
   const run = (ms: number, realMs: number): void => {
     const steps = Math.max(1, Math.ceil(ms / slotMs));
     for (let step = 0; step < steps; step++) {

@@ -1,8 +1,8 @@
 type Box = { readonly left: number; readonly top: number; readonly width: number; readonly height: number };
-/** `pixels` takes a while where the box is large. */
+/** A parsed frame. `pixels` decodes on demand, because that is slow for a large box. */
 type Read = { readonly box: Box; readonly delayMs: number; readonly pixels: () => Uint8Array };
 
-/** What stands in a GIF, as its specification has it; `loops`: 0 is for ever, null that it is shown once. */
+/** Parses a GIF according to its specification. `loops` is 0 for an endless loop and null for a single playback. */
 export function readGif(data: Uint8Array) {
   const word = (at: number) => (data[at] ?? 0) | ((data[at + 1] ?? 0) << 8);
   const text = (from: number, to: number) => Buffer.from(data.subarray(from, to)).toString('latin1');
@@ -12,7 +12,7 @@ export function readGif(data: Uint8Array) {
   let delayMs = 0;
   let at = 13 + (flags & 0x80 ? 3 * 2 ** ((flags & 7) + 1) : 0);
 
-  /** Joins the blocks that begin here, and goes behind them. */
+  /** Concatenates the sub-blocks at the current position and advances past them. */
   const blocks = (): Uint8Array => {
     const parts: Uint8Array[] = [];
     for (let length = data[at] ?? 0; length > 0; length = data[at] ?? 0) {
@@ -43,7 +43,7 @@ export function readGif(data: Uint8Array) {
   return { version: text(0, 6), width: word(6), height: word(8), loops, frames };
 }
 
-/** LZW, read as a viewer does it. */
+/** Decompresses LZW data as an image viewer does. */
 function expanded(data: Uint8Array, bits: number): Uint8Array {
   const clear = 1 << bits;
   const out: number[] = [];

@@ -1,16 +1,16 @@
 /** A picture of palette indices, row by row. */
 export type Picture = { readonly width: number; readonly height: number; readonly pixels: Uint8Array };
-/** `delayMs`: how long it is shown; GIF counts in hundredths of a second. */
+/** `delayMs` is how long the frame is shown. GIF stores it in hundredths of a second. */
 export type Frame = { readonly picture: Picture; readonly delayMs: number };
 
-/** What a pixel is that stays as it was; no colour has this index. */
+/** The transparent palette index, used for pixels that are the same as in the previous frame. */
 export const unchanged = 255;
 
 type Box = { readonly left: number; readonly top: number; readonly width: number; readonly height: number };
 
 /**
- * An endless GIF89a (w3.org/Graphics/GIF/spec-gif89a.txt) with one palette for all frames, at most 255 colours, each
- * `0xrrggbb`. Of every frame only the box that has changed is written, in it only what has changed where that is shorter.
+ * Encodes a looping GIF89a (w3.org/Graphics/GIF/spec-gif89a.txt) with one palette of at most 255 `0xrrggbb` colours.
+ * Each frame stores only the changed rectangle, with unchanged pixels transparent if that compresses better.
  */
 export function writeGif(frames: readonly Frame[], palette: readonly number[]): Uint8Array {
   const [first] = frames;
@@ -27,7 +27,7 @@ export function writeGif(frames: readonly Frame[], palette: readonly number[]): 
     const box = before === null ? { left: 0, top: 0, width, height } : changedBox(before, picture);
     const whole = compressed(cut(picture, box, null));
     const sparse = before === null ? whole : compressed(cut(picture, box, before));
-    // Disposal 1: it stays, and the next one is drawn over it.
+    // Disposal method 1: the frame stays, and the next one is drawn over it.
     parts.push(bytes(0x21, 0xf9, 4, 0b101, ...word(Math.round(delayMs / 10)), unchanged, 0));
     parts.push(bytes(0x2c, ...word(box.left), ...word(box.top), ...word(box.width), ...word(box.height), 0));
     parts.push(sparse.length < whole.length ? sparse : whole);
@@ -49,7 +49,7 @@ function colours(palette: readonly number[]): Uint8Array {
   return table;
 }
 
-/** The smallest box around what differs; one pixel where nothing does. */
+/** Returns the bounding box of the changed pixels, or a single pixel if nothing changed. */
 function changedBox(before: Picture, after: Picture): Box {
   let [left, top, right, bottom] = [after.width, after.height, -1, -1];
   for (let index = 0; index < after.pixels.length; index++) {
@@ -66,7 +66,7 @@ function changedBox(before: Picture, after: Picture): Box {
     : { left, top, width: right - left + 1, height: bottom - top + 1 };
 }
 
-/** The pixels in the box; those that are as in `before`, if given, as "unchanged". */
+/** Crops the picture to the box. Pixels that equal those in `before`, if given, become transparent. */
 function cut({ width, pixels }: Picture, box: Box, before: Picture | null): Uint8Array {
   const out = new Uint8Array(box.width * box.height);
   for (let row = 0; row < box.height; row++) {
@@ -112,7 +112,7 @@ function compressed(pixels: Uint8Array): Uint8Array {
       known = new Map();
       [size, next] = [9, end + 1];
     } else {
-      // The reader learns a code one step later, so the size grows when the code itself no longer fits.
+      // The decoder adds each code one step later, so the code size grows only when the new code no longer fits.
       if (next === 1 << size) size++;
       known.set(key, next++);
     }

@@ -7,11 +7,11 @@ export type Coverage = Float32Array;
 export type Glyphs = {
   readonly cellWidth: number;
   readonly cellHeight: number;
-  /** Throws for a character that the font doesn't have: a picture with holes is none. */
+  /** Throws if the font lacks the character, rather than leaving a gap in the picture. */
   readonly of: (character: string, bold: boolean) => Coverage;
 };
 
-/** DejaVu Sans Mono in cells of that width, pixels. Lines, blocks and dots are drawn, so that they meet between cells. */
+/** Loads DejaVu Sans Mono for a cell width in pixels. Lines, blocks and braille are drawn directly so that cells join up. */
 export function openGlyphs(cellWidth: number): Glyphs {
   const cellHeight = cellWidth * 2;
   const [regular, bold] = [
@@ -70,11 +70,11 @@ function letter(font: Font, character: string, width: number, height: number): C
 }
 
 /**
- * Exact areas under lines: each adds to the pixels that it crosses the signed area to its right, and a sum along each row
- * gives what is inside (as in font-rs, github.com/raphlinus/font-rs).
+ * Rasterizes outlines with exact coverage: each line adds the signed area to its right to the pixels it crosses, and a
+ * running sum along each row gives the coverage (as in font-rs, github.com/raphlinus/font-rs).
  */
 function accumulator(width: number, height: number) {
-  const stride = width + 1; // what lies beyond the last pixel of a row is kept out of the next one
+  const stride = width + 1; // the extra column keeps overflow out of the next row
   const sums = new Float32Array(stride * height);
   const add = (index: number, value: number) => {
     sums[index] = (sums[index] ?? 0) + value;
@@ -92,7 +92,7 @@ function accumulator(width: number, height: number) {
         const a = clamp(topX + (from - topY) * slope);
         const b = clamp(topX + (to - topY) * slope);
         const [left, right] = a < b ? [a, b] : [b, a];
-        // In steps of whole pixels: of each, the share that lies to the right of the line.
+        // For each pixel crossed, add the fraction of it that lies to the right of the line.
         for (let column = Math.floor(left); column <= Math.floor(right); column++) {
           const [l, r] = [Math.max(left, column), Math.min(right, column + 1)];
           const share = right > left ? ((r - l) / (right - left)) * (to - from) : to - from;

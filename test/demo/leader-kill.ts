@@ -2,7 +2,7 @@ import type { Stage } from './stage.ts';
 
 const drill = 'patroni-leader-kill';
 
-/** The demo: a glance, the Patroni leader killed by keys, what comes of it, and the report. */
+/** The demo script: shows the overview, kills the Patroni leader from the UI, then shows the failover and the report. */
 export async function leaderKill(stage: Stage): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
   await waitFor((shown) => allWell(shown) && / cpu +\d/.test(shown), 30_000);

@@ -3,23 +3,23 @@ import { blend, colours, createPalette, terminalColour } from './colours.ts';
 import { type Picture, unchanged } from './gif.ts';
 import type { Glyphs } from './glyphs.ts';
 
-/** What stands below the screen: what goes on, the keys that were pressed, how time goes. */
+/** The caption strip below the screen: the caption, the pressed keys and the clock. */
 export type Strip = {
   readonly caption: string;
   readonly keys: readonly string[];
-  /** How much faster than it was. */
+  /** Playback speed relative to real time. */
   readonly speed: number;
-  /** Since the start, as it really was. */
+  /** Real time since the start of the recording. */
   readonly elapsedMs: number;
 };
 type Look = { readonly foreground: number; readonly background: number; readonly bold: boolean };
 
-/** Shades between a letter and its ground: more of them are not seen, and all colours have to find room in one palette. */
+/** Anti-aliasing levels between text and background. More would not be visible, and all colours must fit in one palette. */
 const shades = 7;
 const faint = 0.62;
 const margin = 12;
 
-/** Paints a terminal and the strip below it, always in the same size and palette. */
+/** Renders a terminal and the caption strip below it, always with the same size and palette. */
 export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
   const { cellWidth, cellHeight } = glyphs;
   const width = columns * cellWidth + 2 * margin;
@@ -28,7 +28,7 @@ export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
   const palette = createPalette(unchanged);
   const ramps = new Map<string, readonly number[]>();
 
-  /** Palette indices from the ground to the letter's colour. */
+  /** Returns the palette indices of the gradient from the background colour to the text colour. */
   const rampOf = ({ foreground, background }: Look): readonly number[] => {
     const key = `${foreground} ${background}`;
     let ramp = ramps.get(key);

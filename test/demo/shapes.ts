@@ -16,7 +16,7 @@ const lines: Readonly<Record<string, number>> = {
   '┴': 0b1110,
   '┼': 0b1111,
 };
-/** Corners with an arc: where its centre lies from the middle of the cell, to the right and down. */
+/** Rounded corners: the direction from the middle of the cell to the arc's centre, as [right, down]. */
 const arcs: Readonly<Record<string, readonly [number, number]>> = {
   '╭': [1, 1],
   '╮': [-1, 1],
@@ -24,7 +24,7 @@ const arcs: Readonly<Record<string, readonly [number, number]>> = {
   '╯': [-1, -1],
 };
 
-/** Coverage of a character that has to meet its neighbours: lines, blocks, dots of braille. null: one of the font's. */
+/** Pixel coverage for characters that must join their neighbours (lines, blocks, braille); null for font glyphs. */
 export function shapeOf(character: string, width: number, height: number): Float32Array | null {
   const inside = insideOf(character, width, height);
   if (inside === null) return null;
@@ -48,7 +48,7 @@ function insideOf(character: string, width: number, height: number): Inside | nu
   const arc = arcs[character];
   if (line !== undefined) return lineShape(line, width, height);
   if (arc !== undefined) return arcShape(arc, width, height);
-  // ▁ to █ from below, ▉ to ▏ from the left, each an eighth.
+  // ▁ to █ fill from the bottom and ▉ to ▏ from the left, in steps of one eighth.
   if (code >= 0x2581 && code <= 0x2588) return (_, y) => y >= height - Math.round(((code - 0x2580) * height) / 8);
   if (code >= 0x2589 && code <= 0x258f) return (x) => x < Math.round(((0x2590 - code) * width) / 8);
   if (character === '▀') return (_, y) => y < height / 2;
@@ -57,7 +57,7 @@ function insideOf(character: string, width: number, height: number): Inside | nu
   return null;
 }
 
-/** The strokes' edges fall on pixels: in the middle, a pixel wide for each twelve of the cell's width. */
+/** Returns the edges of a centred, pixel-aligned stroke, about one pixel thick per nine pixels of cell width. */
 function stroke(length: number, cellWidth: number): readonly [number, number] {
   const thickness = Math.max(1, Math.round(cellWidth / 9));
   const from = Math.floor((length - thickness) / 2);
@@ -80,7 +80,7 @@ function arcShape([toRight, toBottom]: readonly [number, number], width: number,
   const [middleX, middleY, half] = [(left + right) / 2, (top + bottom) / 2, (right - left) / 2];
   const radius = Math.min(width, height) / 2;
   return (x, y) => {
-    // As if the corner were ╭: away from the middle counts up to the right and down.
+    // Mirror the coordinates so that every corner can be treated as ╭.
     const [dx, dy] = [(x - middleX) * toRight, (y - middleY) * toBottom];
     if (dx >= radius) return Math.abs(dy) < half;
     if (dy >= radius) return Math.abs(dx) < half;
@@ -89,7 +89,7 @@ function arcShape([toRight, toBottom]: readonly [number, number], width: number,
   };
 }
 
-/** Two columns of four; bits in the order of Unicode: down the left three, down the right three, then the last row. */
+/** The 2 × 4 braille dots in Unicode bit order: the top three on the left, the top three on the right, the last row. */
 const dotPlaces = [
   [0, 0],
   [0, 1],

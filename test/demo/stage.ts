@@ -2,21 +2,21 @@ import { StringDecoder } from 'node:string_decoder';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import type { Asciicast, CastEvent } from './asciicast.ts';
 
-/** Synchronized output, by which a program says where its frames begin and end. */
+/** The synchronized output escape codes, which mark the start and end of a frame. */
 const [frameBegins, frameEnds] = ['\x1b[?2026h', '\x1b[?2026l'];
 
-/** A terminal whose every byte is kept, with cues for the film between them. */
+/** A terminal that records all output, interleaved with cues for rendering the demo. */
 export type Stage = {
-  /** Resolves when the screen fulfils it, with its frame whole; rejects as `PtyTerminal.waitFor` does. */
+  /** Resolves when the screen meets the condition and the frame is complete. Rejects like `PtyTerminal.waitFor`. */
   readonly waitFor: (condition: Condition, timeoutMs?: number) => Promise<void>;
   readonly screen: PtyTerminal['screen'];
-  /** Presses a key, names it below the screen, and waits for what it brings. */
+  /** Presses a key, shows it below the screen, and waits for the expected result. */
   readonly press: (key: string, brings: Condition, timeoutMs?: number) => Promise<void>;
-  /** Types a text letter by letter, each seen on screen before the next. */
+  /** Types text one letter at a time, waiting for each letter to appear. */
   readonly type: (text: string) => Promise<void>;
-  /** A cue: see `filmOf`. */
+  /** Records a cue; see `filmOf`. */
   readonly cue: (text: string) => void;
-  /** Waits until time has gone on by that many seconds, as the screen tells it. */
+  /** Waits until the on-screen clock has advanced by this many seconds. */
   readonly watch: (seconds: number) => Promise<void>;
 };
 export type Condition = Parameters<PtyTerminal['waitFor']>[0];
@@ -27,7 +27,7 @@ type StageOptions = {
   readonly title: string;
 };
 
-/** Plays on the real screen in a terminal of its own, and gives back all that was shown. */
+/** Runs a script against the real UI in its own terminal and returns the recording. */
 export async function record(options: StageOptions, play: (stage: Stage) => Promise<void>): Promise<Asciicast> {
   const { args, columns, rows, title } = options;
   const begun = now();
@@ -50,12 +50,12 @@ export async function record(options: StageOptions, play: (stage: Stage) => Prom
   const cue = (text: string): void => {
     tell('m', text, now());
   };
-  /** A part of a frame may fulfil a condition already; what is told then would stand in the midst of it. */
+  /** Also waits for the frame to end: a partial frame may meet the condition, and the next cue would then land inside it. */
   const waitFor: Stage['waitFor'] = async (condition, timeoutMs) => {
     await terminal.waitFor(condition, timeoutMs);
     await terminal.waitFor(() => !midFrame);
   };
-  /** What the screen says of the time, seconds: its clock, or in the past how long ago that is. */
+  /** The on-screen time in seconds: the clock or, when viewing the past, how long ago the shown moment was. */
   const seconds = (): number => {
     const [header = ''] = terminal.screen().split('\n');
     const [, ago] = /−(\d+) s /.exec(header) ?? [];

@@ -1,6 +1,6 @@
 import type { Stage } from './stage.ts';
 
-/** What is shown, in this order; markers of the recording. */
+/** The chapters of the walkthrough, which become markers in the recording. */
 export const chapters = [
   'overview',
   'panes',
@@ -15,18 +15,18 @@ export const chapters = [
 ] as const;
 
 /**
- * A silent walk through the main screens, on a stack that is well. Only before the walk begins something is broken, so
- * that there is a past to look at.
+ * A tour of the main screens on a healthy stack, without captions. One fault is injected before the tour starts, so
+ * that there is history to show.
  */
 export async function walkThrough(stage: Stage, breakSomething: () => Promise<void>): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
   const chapter = (name: (typeof chapters)[number]) => cue(`chapter ${name}`);
   const overview = (shown: string) => !/ PAST /.test(shown) && / OK .*╭1 Containers.*5 Timeline.* q quit/s.test(shown);
-  // A key that came at once behind an Esc that nobody waited for would be Alt and that key.
+  // Wait for Esc to take effect: a key sent right after it would be read as Alt plus that key.
   const back = async () => {
     if (!overview(screen())) await press('Esc', overview);
   };
-  /** Goes on when that part of the screen is another one than it was. */
+  /** Returns a condition that is met once this part of the screen has changed. */
   const other = (part: RegExp) => {
     const before = part.exec(screen())?.[0];
     return (shown: string) => (part.exec(shown)?.[0] ?? before) !== before;

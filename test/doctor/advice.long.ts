@@ -7,7 +7,7 @@ import { broken, containerOf, docker, ensureStack, eventually, healthy, project,
 import { withMeans } from '../helpers/stack-means.ts';
 import { afterwards, commandOf, findingLike, reasonLike, typed } from './advice.ts';
 
-// What others have reported of such stacks: told rightly, and well again once the advice was followed word by word.
+// Reproduces problems reported by users of such stacks, checks the diagnosis, and follows the advice to recovery.
 
 beforeAll(ensureStack);
 
@@ -16,7 +16,7 @@ const settings = (body: object) =>
     changePatroni(patroniWays(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
   );
 
-test('an etcd member that lost its volume is a member again after the one action that the doctor names', async () => {
+test('an etcd member that lost its volume rejoins after the action that the doctor recommends', async () => {
   const lost = (await status()).report.etcd?.members.find(({ leader }) => !leader)?.name ?? '';
   const container = await containerOf(lost);
   await container.stop();
@@ -37,7 +37,7 @@ test('an etcd member that lost its volume is a member again after the one action
   expect((await status()).report.etcd?.quorum).toMatchObject({ size: 3, healthy: 3, canLose: 1 });
 }, 120_000);
 
-test('the password of the Redis master was changed: who took over, what will be lost, and the line that mends it', async () => {
+test('a changed Redis master password is reported with the new master, the data loss risk and a command that fixes it', async () => {
   const master = (await status()).report.redis?.master ?? '';
   afterwards(async () => (await containerOf(master)).restart());
   await typed('redis', master, 'config set requirepass by-hand\nclient kill type pubsub\nclient kill type normal');
@@ -47,7 +47,7 @@ test('the password of the Redis master was changed: who took over, what will be 
   await healthy(40_000);
 }, 120_000);
 
-test('nobody may follow the leader, since all lack too much: that is told, and who is promoted by hand leads', async () => {
+test('reports when every replica lags too far to take over, and a manually promoted replica becomes leader', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
   const replicas = ['patroni1', 'patroni2', 'patroni3'].filter((name) => name !== leader);
   const [heir = ''] = replicas;
@@ -68,7 +68,7 @@ test('nobody may follow the leader, since all lack too much: that is told, and w
     leader,
     `select count(pg_logical_emit_message(false, 'lag', repeat('x', 8000))) from generate_series(1, 1000)`,
   );
-  // The leader tells the others once a round how far it is, and they go by what it told last.
+  // The leader publishes its position once per Patroni loop, and the replicas compare against the last value.
   await eventually(async () => {
     const rows = JSON.parse(await inside(heir, 'patronictl list -f json')) as {
       Member: string;
@@ -77,7 +77,7 @@ test('nobody may follow the leader, since all lack too much: that is told, and w
     return rows.every((row) => row.Member === leader || Number(row['Lag in MB'] ?? 0) > 4) || null;
   }, 15_000);
   const start = await broken('kill', leader);
-  // Before the stack is waited for.
+  // Registered here so that it runs before the cleanup that waits for a healthy stack.
   onTestFinished(async () => void (await thaw()));
   expect(
     await reasonLike(
@@ -89,13 +89,13 @@ test('nobody may follow the leader, since all lack too much: that is told, and w
     40_000,
   );
   await inside(heir, `patronictl failover --candidate ${heir} --force`);
-  // Only now, since what was on its way to them is enough for some to follow by themselves.
+  // Resume only now: the WAL still in flight could let a replica catch up and take over by itself.
   await thaw();
   await eventually(async () => ((await status()).report.patroni?.leader === heir ? true : null), 20_000);
   await start();
 }, 240_000);
 
-test('the replication user got another password: why no replica streams, and the line that mends it', async () => {
+test('a changed replication password is reported as the reason that replicas do not stream, with a command that fixes it', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
   const mend = String.raw`\getenv it PATRONI_REPLICATION_PASSWORD \\ alter role replicator password :'it';`;
   afterwards(() => typed('psql', leader, mend));
@@ -106,7 +106,7 @@ test('the replication user got another password: why no replica streams, and the
   await healthy(20_000);
 }, 90_000);
 
-test('a slot that nobody reads: told long before its WAL is dropped, and the line that drops it for good', async () => {
+test('an unused replication slot is reported long before its WAL is dropped, with a command that removes it permanently', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
   const settings = (words: string) => inside(leader, `yes | patronictl edit-config ${words}`);
   afterwards(() => settings('--set slots.cdc_orders=null'));

@@ -3,18 +3,18 @@ import { inside } from '../helpers/drill.ts';
 import { ensureStack, status } from '../helpers/stack.ts';
 import { afterwards, findingLike, reasonLike, typed } from './advice.ts';
 
-// What others have reported of such stacks, told rightly; advice.long.ts also follows the advice.
+// Checks the diagnosis of problems reported by users of such stacks. advice.long.ts also follows the advice.
 
 beforeAll(ensureStack);
 
-test('a Redis master that wants more replicas than keep up refuses every write, and that is down', async () => {
+test('a Redis master that refuses writes because of min-replicas-to-write is reported as down', async () => {
   const master = (await status()).report.redis?.master ?? '';
   afterwards(() => typed('redis', master, 'config set min-replicas-to-write 0'));
   await typed('redis', master, 'config set min-replicas-to-write 5');
   expect(await reasonLike(new RegExp(`^${master} \\(master\\) refuses writes: fewer replicas keep up`))).toBe('down');
 }, 90_000);
 
-test('a Redis replica whose master refuses its password: told from its log', async () => {
+test('a Redis replica whose password the master rejects is diagnosed from its log', async () => {
   const { redis } = (await status()).report;
   const replica = redis?.members.find(({ name }) => name !== redis.master)?.name ?? '';
   const back = `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli config set masterauth "$REDIS_PASSWORD"`;

@@ -6,7 +6,7 @@ import { eventually, healthy, ours, status } from '../helpers/stack.ts';
 
 const toldWithinMs = 15_000;
 
-/** Waits until `status` gives a reason like this; resolves with its level. */
+/** Waits until `status` reports a matching reason, and resolves with its level. */
 export const reasonLike = (text: RegExp): Promise<string> =>
   eventually(async () => {
     const { reasons } = (await status()).report.verdict;
@@ -15,7 +15,7 @@ export const reasonLike = (text: RegExp): Promise<string> =>
     return reason.level;
   }, toldWithinMs);
 
-/** Waits until the doctor finds this. */
+/** Waits until the doctor reports a matching finding for this check. */
 export const findingLike = (check: string, text: RegExp): Promise<Finding> =>
   eventually(async () => {
     const { stdout } = await runCli(['doctor', '--json', ...ours]);
@@ -27,7 +27,7 @@ export const findingLike = (check: string, text: RegExp): Promise<Finding> =>
     );
   }, toldWithinMs);
 
-/** The command that an advice ends in. */
+/** Returns the command on the last line of a finding's suggested fix. */
 export const commandOf = ({ mend }: Finding): string => mend.split('\n').at(-1) ?? '';
 
 const clients = {
@@ -35,11 +35,11 @@ const clients = {
   redis: 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli',
 } as const;
 
-/** Types a line into the client that `E` opens at a member. */
+/** Sends input to the database client that the `E` key opens on a member. */
 export const typed = (client: keyof typeof clients, service: string, line: string): Promise<string> =>
   inside(service, `${clients[client]} <<'END'\n${line}\nEND`);
 
-/** However the test ends, this is done and the stack is waited for. */
+/** Runs `undo` after the test, whatever its outcome, and then waits for a healthy stack. */
 export const afterwards = (undo: () => Promise<unknown>): void =>
   onTestFinished(async () => {
     await undo();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type Docker from 'dockerode';
 import { docker, eventually } from '../helpers/stack.ts';
 
-/** A stack of a test's own in which nearly everything is wrong; nothing here belongs to the real one. */
+/** A separate test stack in which nearly everything is misconfigured. It shares nothing with the main stack. */
 export const project = 'paws-ailing';
 const password = 'ailing-secret';
 const subnet = '172.29.77';
@@ -70,7 +70,7 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
     image: 'patroni',
     system: 'patroni',
     command: ['sleep', '600'],
-    // A module that cannot be found, whichever of its two names is looked for.
+    // Makes a Python module fail to import under either of its two names (ydiff and cdiff).
     env: ['PYTHONPATH=/tmp/without'],
   },
   loop: {
@@ -83,20 +83,20 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
   },
 });
 
-/** Brings it up; what an interrupted run left is removed first. The returned function takes it away again. */
+/** Starts the stack after removing any leftovers of an interrupted run. Returns a function that removes it again. */
 export async function ailingStack(): Promise<() => Promise<void>> {
   await takeAway();
   const folder = await mkdtemp(join(tmpdir(), 'paws-ailing-'));
   await chmod(folder, 0o755);
   await writeFile(join(folder, 'sentinel.conf'), monitoring(''));
-  await chmod(join(folder, 'sentinel.conf'), 0o666); // the container's user rewrites it, or tries to
+  await chmod(join(folder, 'sentinel.conf'), 0o666); // the container's user tries to rewrite it
   const away = async () => {
     await takeAway();
     await rm(folder, { recursive: true, force: true });
   };
   try {
     await docker.createNetwork({ Name: project, IPAM: { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24` }] } });
-    // A Sentinel resolves the names of its masters when it starts.
+    // Start the Sentinels last, because they resolve their masters' names at startup.
     const entries = Object.entries(services(folder));
     await Promise.all(entries.filter(([name]) => !name.startsWith('sentinel')).map(run));
     await Promise.all(entries.filter(([name]) => name.startsWith('sentinel')).map(run));
@@ -136,7 +136,7 @@ async function takeAway(): Promise<void> {
   const found = await docker.listContainers({ all: true, filters });
   await Promise.all(found.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
   const networks = await docker.listNetworks({ filters: { name: [project] } });
-  // One that started again just then is still being taken off it.
+  // Removal is retried, because a container that was just restarting may still be attached to the network.
   const remove = (id: string) =>
     docker
       .getNetwork(id)
@@ -145,7 +145,7 @@ async function takeAway(): Promise<void> {
   await Promise.all(networks.map(({ Id }) => eventually(() => remove(Id), 10_000)));
 }
 
-/** What a command says in the container of a service. */
+/** Runs a command in a service's container and returns its output. */
 async function inside(name: string, argv: readonly string[]): Promise<string> {
   const container = docker.getContainer(`${project}-${name}-1`);
   const process = await container.exec({ Cmd: [...argv], AttachStdout: true, AttachStderr: true, Tty: true });
@@ -157,7 +157,7 @@ async function inside(name: string, argv: readonly string[]): Promise<string> {
 
 const ctl = (...words: readonly string[]) => inside('etcd2', ['etcdctl', ...words]);
 
-/** Fills the database of etcd2 and etcd3, hands the lead to and fro between them, and adds a learner that never comes. */
+/** Fills the database of etcd2 and etcd3, moves leadership back and forth, and adds a learner that never starts. */
 export async function ailEtcd(): Promise<void> {
   const leaderId = async () => /"leader":(\d+)/.exec(await ctl('endpoint', 'status', '--write-out=json'))?.[1];
   await eventually(async () => ((await leaderId()) ?? '0') !== '0' || null, 10_000);

@@ -1,7 +1,7 @@
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import { type Case, one } from './ailments.ts';
 
-/** The same of proxies, which the recorded stack does not have. */
+/** Doctor test cases for proxies, which the recorded stack does not include. */
 export const proxyCases: readonly Case[] = [
   one(
     'haproxy.slow-check',

@@ -31,7 +31,7 @@ async function ask(name: string, ...commands: readonly Command[]): Promise<void>
   await session.ask(...commands).finally(() => session.close());
 }
 
-/** Changes a Redis or a Sentinel until the test is over. */
+/** Changes a setting of a Redis server or Sentinel and restores it after the test. */
 async function setting(name: string, commands: readonly Command[], back: readonly Command[]): Promise<void> {
   onTestFinished(() => ask(name, ...back), 10_000);
   await ask(name, ...commands);
@@ -49,7 +49,7 @@ async function examine(of: string): Promise<{ diagnosis: Diagnosis; found: (id: 
   return { diagnosis, found, ms };
 }
 
-/** Asks again until all of these are found: what members say comes together bit by bit. */
+/** Reruns the doctor until all these checks have findings, because the members' state converges gradually. */
 const findsAll = (of: string, checks: readonly string[]) =>
   eventually(async () => {
     const examined = await examine(of);
@@ -58,7 +58,7 @@ const findsAll = (of: string, checks: readonly string[]) =>
     return examined;
   }, 30_000);
 
-/** Asks again until it is found: settings take a round of Patroni to reach Postgres. */
+/** Reruns the doctor until the finding appears, because settings take one Patroni loop to reach PostgreSQL. */
 const finds = (id: string, text: RegExp) =>
   eventually(async () => {
     const { found, diagnosis } = await examine(project);
@@ -75,14 +75,14 @@ const connectionsNow = (): Promise<number> =>
     return patroni.members[0]?.postgres.maxConnections ?? null;
   }, 15_000);
 
-test('settings of Patroni, changed on the living cluster, are found, and found no more when they are put back', async () => {
-  // A run that was cut short may have left another value than ours.
+test('bad Patroni settings on a running cluster are found, and the findings disappear when the settings are restored', async () => {
+  // Read the current value, because an interrupted run may have left a different one.
   const connections = await connectionsNow();
   const unset = { pause: null, retry_timeout: 7, synchronous_mode: true };
   const postgresql = { use_pg_rewind: true, parameters: { max_connections: connections, synchronous_commit: null } };
   onTestFinished(async () => {
     await patch({ ...unset, postgresql });
-    // Its sync standby is named anew.
+    // Wait until a synchronous standby has been chosen again.
     await runCli(['status', '--wait', '--timeout', '30', '--project', project]);
   }, 40_000);
   await patch({
@@ -104,7 +104,7 @@ test('settings of Patroni, changed on the living cluster, are found, and found n
   }, 20_000);
 });
 
-test('settings of Redis and of the Sentinels, changed on the living cluster, are found', async () => {
+test('bad Redis and Sentinel settings on a running cluster are found', async () => {
   const masters = await eventually(async () => {
     const { stdout } = await runCli(['status', '--json', '--project', project]);
     const { redis } = JSON.parse(stdout) as {
@@ -145,7 +145,7 @@ test('settings of Redis and of the Sentinels, changed on the living cluster, are
       others: ['redis.no-candidate', 'sentinel.timings', 'sentinel.settings-differ'].map((id) => found(id).length),
     };
   };
-  // While other tests run beside, a member may miss a deadline.
+  // Retried below, because a member may time out while other tests run in parallel.
   const wanted = {
     redis: [
       `${replica}: it has no masterauth, but the nodes want a password`,
@@ -158,7 +158,7 @@ test('settings of Redis and of the Sentinels, changed on the living cluster, are
   await eventually(async () => expect(await told()).toEqual(wanted), 30_000);
 });
 
-test('what nobody would do to the real stack is found on one of its own', async () => {
+test('problems too destructive for the main stack are found on a separate misconfigured stack', async () => {
   onTestFinished(await ailingStack(), 30_000);
   await ailEtcd();
   await findsAll(ailing, [
@@ -172,7 +172,7 @@ test('what nobody would do to the real stack is found on one of its own', async 
     expect(JSON.stringify(diagnosis)).not.toContain('ailing-secret');
     return ['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found);
   };
-  // A member may miss a deadline, and is then missing here.
+  // Retried below, because a member that times out is missing from the findings.
   const wanted = [
     [expect.stringMatching(/^paws-ailing-loop-1: it starts again and again .*: Sentinel cannot resolve the host name/)],
     expect.arrayContaining([

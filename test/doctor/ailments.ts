@@ -4,7 +4,7 @@ import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Ailment } from '../../source/systems/kit/check.ts';
 import { altered, claimOf, of } from './healthy.ts';
 
-/** One way to be ill: the healthy stack with one thing changed, and what is to be said of it. */
+/** One doctor test case: the healthy stack with a single change, and the expected findings. */
 export type Case = {
   readonly id: string;
   readonly when: string;
@@ -55,7 +55,7 @@ const unlinked = (facts: Parameters<Parameters<typeof altered>[0]>[0], lines: st
 
 const unread = (name: string) => ({ name, active: false, walStatus: 'extended', heldBytes: null, since: null });
 
-/** A link that was had again since, on a machine too busy to answer. */
+/** A replica whose link has since recovered, on a machine that is too busy to answer. */
 export const lateReplica = altered((facts) => {
   unlinked(facts, [
     '7:S # Error condition on socket for SYNC: Connection refused',
@@ -65,7 +65,7 @@ export const lateReplica = altered((facts) => {
   Object.assign(row ?? {}, { reading: 'failed' });
 });
 
-/** As the rules judge it, once what a member says has changed. */
+/** Recomputes the report after a member's status has been changed. */
 const judged = (facts: Parameters<Parameters<typeof altered>[0]>[0]) => {
   if (facts.seen !== null) Object.assign(facts.seen, { report: report(facts.seen.snapshot as Snapshot) });
 };

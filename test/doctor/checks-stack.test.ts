@@ -10,7 +10,7 @@ const cases = [...recorded, ...proxyCases];
 const findings = (facts: DoctorFacts) =>
   stackChecks.flatMap((check) => check.find(facts).map(({ text }) => `${check.id}: ${text}`));
 
-test.each(['full', 'minimal'] as const)('nothing is found on the healthy stack: %s', (profile) => {
+test.each(['full', 'minimal'] as const)('the healthy stack has no findings: %s', (profile) => {
   expect(findings(healthyFacts(profile) as DoctorFacts)).toEqual([]);
 });
 
@@ -24,23 +24,23 @@ test.each(cases)('$id: $when', ({ id, facts, found }) => {
   for (const { how } of ailments) expect(how).not.toBe('');
 });
 
-test('who runs and follows nobody says why, and does not start again and again', () => {
+test('a running replica that cannot replicate gets only a replication finding, not a restart loop finding', () => {
   const following = cases.filter(({ id }) => id === 'patroni.stream' || id === 'redis.link');
   expect(following.length).toBeGreaterThan(2);
   for (const { id, facts } of following) expect(findings(facts)).toEqual([expect.stringMatching(`^${id}: `)]);
 });
 
-test('what a silent replica said before it was linked again is no finding', () => {
+test('errors that an unresponsive replica logged before its link recovered are not reported', () => {
   expect(findings(lateReplica)).toEqual([]);
 });
 
-test('every check has its ailment', () => {
+test('every check has a test case and a unique ID', () => {
   const tried = new Set(cases.map(({ id }) => id));
   expect(stackChecks.map(({ id }) => id).filter((id) => !tried.has(id))).toEqual([]);
   expect(new Set(stackChecks.map(({ id }) => id)).size).toBe(stackChecks.length);
 });
 
-test('each is said in full: what, why, how to mend it, and where that is from', () => {
+test('every check has a description, a reason, a fix and a source', () => {
   for (const { id, what, why, mend, source } of stackChecks) {
     for (const text of [what, why, mend, source])
       expect({ id, text }).toEqual({ id, text: expect.stringMatching(/^\S.{3,}\S$/s) });
@@ -48,7 +48,7 @@ test('each is said in full: what, why, how to mend it, and where that is from', 
   }
 });
 
-test('what could not be read is no finding', () => {
+test('facts that could not be read produce no findings', () => {
   const facts = healthyFacts();
   const empty = { ...facts, seen: null, containers: [], patroni: [], redis: [], sentinel: [], etcd: [] };
   expect(findings(empty as DoctorFacts)).toEqual([]);
@@ -73,7 +73,7 @@ test('what could not be read is no finding', () => {
   expect(findings(facts as DoctorFacts)).toEqual([]);
 });
 
-test('Redis servers that stand alone may differ, and need nothing that a replica needs', () => {
+test('standalone Redis servers may be configured differently and need no replication settings', () => {
   const facts = healthyFacts();
   facts.sentinel = [];
   if (facts.seen) facts.seen.snapshot.sentinel = null;
@@ -86,7 +86,7 @@ test('Redis servers that stand alone may differ, and need nothing that a replica
   expect(findings(facts as DoctorFacts)).toEqual([]);
 });
 
-test('where no Sentinel watches over it, a master needs nothing yet that a replica needs', () => {
+test('without Sentinels, a missing masterauth is only a warning and replica priorities are ignored', () => {
   const facts = healthyFacts();
   facts.sentinel = [];
   if (facts.seen) facts.seen.snapshot.sentinel = null;
@@ -96,7 +96,7 @@ test('where no Sentinel watches over it, a master needs nothing yet that a repli
   expect(levels).toEqual([['redis.masterauth', 'warning']]);
 });
 
-test('asynchronous replication of one member alone loses nothing more', () => {
+test('a stack without replicas gets no findings about asynchronous replication or masterauth', () => {
   const facts = healthyFacts('minimal');
   for (const member of facts.patroni) Object.assign(member.config ?? {}, { synchronous_mode: false });
   for (const node of facts.redis) node.masterauthSet = false;

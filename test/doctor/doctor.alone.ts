@@ -7,8 +7,8 @@ import { within } from '../helpers/within.ts';
 beforeAll(ensureStack);
 
 /**
- * Whether more than one write in a hundred took the disk of an etcd member over 128 ms since it started, of a hundred at least: a machine that is busy
- * with tests may have such a disk, and is to be told so.
+ * Whether over 1 % of an etcd member's fsyncs since its start (at least 100) took more than 128 ms. A machine that is
+ * busy with tests may have such a slow disk, and the doctor should then report it.
  */
 async function hasSlowDisk(service: string): Promise<boolean> {
   const { NetworkSettings } = await (await containerOf(service)).inspect();
@@ -20,8 +20,8 @@ async function hasSlowDisk(service: string): Promise<boolean> {
   return under('+Inf') >= 100 && under('0.128') < 0.99 * under('+Inf');
 }
 
-test('the healthy stack: no finding, nothing unread, exit 0, under 3 s, and no password in what is printed', async () => {
-  // On a busy machine a member may miss a deadline.
+test('on a healthy stack the doctor reads everything, finds nothing, exits 0 within 3 s and prints no password', async () => {
+  // Retry, because a member may time out on a busy machine.
   const { code, stdout, stderr, ms, diagnosis } = await eventually(async () => {
     const ended = await runCli(['doctor', '--json', ...ours]);
     const told = JSON.parse(ended.stdout) as Diagnosis;

@@ -20,7 +20,7 @@ async function examine(project: string): Promise<{ code: number | null; diagnosi
   return { code, diagnosis: JSON.parse(stdout) as Diagnosis, ms };
 }
 
-test('without an engine: how to get one, the machine all the same, exit 69', async () => {
+test('without an engine the doctor explains how to get one, still checks the machine, and exits 69', async () => {
   const { code, stdout } = await runCli(['doctor'], { env: { DOCKER_HOST: 'unix:///nowhere.sock' } });
   expect(code).toBe(69);
   expect(stdout).toMatch(/^bad {6}no container engine answers at unix:\/\/\/nowhere\.sock/);
@@ -44,7 +44,7 @@ services:
 networks: { default: { ipam: { config: [{ subnet: ${subnet} }] } } }
 `;
 
-test('a stack of somebody else’s: open to all, guessed at once, paused, failed, not what its file says, behind stale rules', async () => {
+test('on a custom stack the doctor finds exposed ports, weak passwords, paused and failed containers, drift and stale NAT rules', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'paws-doctor-'));
   const file = join(folder, 'compose.yaml');
   const compose = (...words: string[]) =>
@@ -65,7 +65,7 @@ test('a stack of somebody else’s: open to all, guessed at once, paused, failed
 
   const { code, diagnosis, ms } = await examine(project);
   expect(code).toBe(1);
-  within(ms, 8_000); // a paused member is waited for until the deadline of each question
+  within(ms, 8_000); // each query to the paused member has to time out
   const found = diagnosis.findings.map(({ check, subject, text }) => `${check}: ${subject ?? ''}: ${text}`);
   const database = `${project}-database-1`;
   expect(found).toEqual(
@@ -78,7 +78,7 @@ test('a stack of somebody else’s: open to all, guessed at once, paused, failed
       expect.stringMatching(/^machine\.address-rules: : 1 address rewriting rule of networks that are gone/),
     ]),
   );
-  // Its port is its own, also between two starts.
+  // A restarting container's own port is not a conflict, even between two starts.
   expect(found.filter((text) => text.startsWith('machine.ports'))).toEqual([]);
   expect(diagnosis.findings.find(({ check }) => check === 'containers.drift')?.mend).toContain(`--file ${file} up`);
 

@@ -23,13 +23,13 @@ const everything = machineAilments.flatMap(({ facts }) => examined(facts).findin
 const ill: Diagnosis = { ...examined(healthyMachine), findings: everything, unread: ['the clock: nobody said'] };
 const plain = { color: false, width: 80 };
 
-test('every finding is told with what, how found, why, how to mend it and where that is from, in 80 columns', () => {
+test('each finding is printed with its problem, evidence, reason, fix and source, within 80 columns', () => {
   const text = doctorText(ill, plain);
   for (const { subject, text: what, why, how } of everything) {
     const told = text.replaceAll(/\n {9}/g, ' ');
     for (const words of [`${subject === null ? '' : `${subject}: `}${what}`, why, how]) expect(told).toContain(words);
   }
-  // Commands stay in one piece.
+  // Commands are not wrapped.
   const wide = text.split('\n').filter((line) => width(line) > 80);
   expect(wide.filter((line) => !/^ {2}mend {3}[a-z]|^ {9}[a-z]/.test(line))).toEqual([]);
   expect(text).toMatch(
@@ -37,12 +37,12 @@ test('every finding is told with what, how found, why, how to mend it and where 
   );
 });
 
-test('nothing found is one line', () => {
+test('a diagnosis without findings is printed as one line', () => {
   const text = doctorText(examined(healthyMachine), plain);
   expect(text).toMatch(/^\d\d checks, no finding, in 1\.4 s: the machine and the stack "paws"$/);
 });
 
-test('colour says nothing that words do not; ASCII is enough', () => {
+test('color adds no information to the text, and ASCII output is supported', () => {
   const text = doctorText(ill, { ...plain, color: true });
   expect(text).toContain('\x1b[31mbad\x1b[39m');
   expect(text).toContain('\x1b[33mwarning\x1b[39m');
@@ -50,7 +50,7 @@ test('colour says nothing that words do not; ASCII is enough', () => {
   expect(doctorText(ill, { ...plain, ascii: true })).toMatch(/^[\x20-\x7e\n]*$/);
 });
 
-test('without a stack only the machine is judged, and that is said', () => {
+test('without a stack only the machine is checked, and the summary mentions that', () => {
   const diagnosis = examined({ ...healthyMachine, containers: [] });
   expect(diagnosis.checks).toBeLessThan(checks.length / 2);
   expect(doctorText(diagnosis, plain)).toMatch(
@@ -58,7 +58,7 @@ test('without a stack only the machine is judged, and that is said', () => {
   );
 });
 
-test('one examination at a time: who asks meanwhile gets the same; listeners hear of its beginning and its end', async () => {
+test('concurrent requests share one examination, and listeners are notified of its start and end', async () => {
   const answer = Promise.withResolvers<Diagnosis>();
   let asked = 0;
   const doctor = createDoctor(() => {
@@ -80,7 +80,7 @@ test('one examination at a time: who asks meanwhile gets the same; listeners hea
   expect(heard).toHaveLength(2);
 });
 
-test('an examination that fails leaves what was found before, and says why', async () => {
+test('a failed examination keeps the previous diagnosis and reports the error', async () => {
   let fails = false;
   const doctor = createDoctor(async () => {
     if (fails) throw new Error('the engine went away');
@@ -117,14 +117,14 @@ test.each([
   expect(hints([], false, ...changes)[0]).toBe(hint?.replace(/^\w on its row, or /, '') ?? null);
 });
 
-test('a hint: what the doctor found of the same member comes first, by its own name or its container’s', () => {
+test('a hint prefers the doctor’s finding for the same member, matched by member or container name', () => {
   const paused = everything.filter(({ check }) => check === 'containers.paused');
   expect(hints(paused, true, containing('etcd1', { state: 'paused' }))[0]).toBe('docker unpause paws-etcd1-1 (D)');
   const member = paused.map((finding) => ({ ...finding, subject: 'etcd1', mend: 'Look there:\nthat one' }));
   expect(hints(member, true, containing('etcd1', { state: 'paused' }))[0]).toBe('that one (D)');
 });
 
-test('a hint: who is missing is made again by who made the stack', () => {
+test('the hint for a missing container is paws-top up for the shipped stack, and docker compose up otherwise', () => {
   const foreign: Modifier = (snapshot) => ({
     ...snapshot,
     containers: snapshot.containers.map((each) => ({ ...each, image: 'redis' })),
@@ -134,7 +134,7 @@ test('a hint: who is missing is made again by who made the stack', () => {
   expect(hints([], true, gone, foreign)[0]).toBe('docker compose up --detach redis2 makes it again');
 });
 
-test('a hint: without an engine it is started, without a stack that is', () => {
+test('the hint suggests starting the engine if there is none, and otherwise starting a stack', () => {
   const nothing: Modifier = (snapshot) => ({
     ...snapshot,
     containers: [],

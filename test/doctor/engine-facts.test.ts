@@ -14,7 +14,7 @@ import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 
-/** Programs that say what they are told to; any other is not there. */
+/** A fake `Run` that returns the given output for matching commands, and "not found" for all others. */
 const saying =
   (outputs: Readonly<Record<string, string>>): Run =>
   async (argv) => {
@@ -69,7 +69,7 @@ const reading = async (change: Partial<Parameters<typeof readEngineFacts>[0]> = 
   return readEngineFacts({ engine, run, cli: run, env: {}, profile: null, all, containers: all, project, ...change });
 };
 
-test('an engine elsewhere: what it says of itself, its networks, its clock; nothing of this machine', async () => {
+test('for a remote engine, its info, networks and clock are read, but nothing about this machine', async () => {
   const engine = await engineOf({
     skew: async () => ({ ms: -60_000.4, halfTripMs: 3 }),
     version: async () => 'Docker 26.1.5',
@@ -82,14 +82,14 @@ test('an engine elsewhere: what it says of itself, its networks, its clock; noth
   expect(facts.networks.map(({ subnets }) => subnets)).toEqual([['172.17.0.0/16'], ['172.30.0.0/16']]);
 });
 
-test('an engine that is Podman says the same in other words', async () => {
+test('the same facts are read from Podman’s info format', async () => {
   const podman = { host: { cgroupVersion: 'v2' }, store: { graphRoot: '/home/me/.local/share/containers/storage' } };
   const run = saying({ ...outputs, 'info --format': JSON.stringify(podman) });
   const { engine } = await reading({ run, cli: run });
   expect(engine).toMatchObject({ cgroup: '2', dataFolder: '/home/me/.local/share/containers/storage' });
 });
 
-test('what cannot be read is told, one line each, and the rest is there', async () => {
+test('each unreadable fact is reported on its own line, and the other facts are still read', async () => {
   const engine = await engineOf({ skew: () => Promise.reject(new Error('no clock')) });
   const { engine: facts, unread } = await reading({ engine, cli: saying({}) });
   expect(unread.toSorted()).toEqual([
@@ -100,7 +100,7 @@ test('what cannot be read is told, one line each, and the rest is there', async 
   expect(facts).toMatchObject({ version: 'Docker 99', cgroup: null, skewMs: null, networks: [] });
 });
 
-test('a program that is ended at its deadline has said nothing, whatever it had printed', async () => {
+test('the partial output of a command that timed out is ignored', async () => {
   const late: Run = async () => ({ exitCode: 124, stdout: '{"ID":"5NAY","Name":"myhost"', stderr: '' });
   const { engine: facts, unread } = await reading({ run: late, cli: late });
   const why = 'no answer within 5 s';
@@ -114,20 +114,20 @@ test('a program that is ended at its deadline has said nothing, whatever it had 
   expect(facts).toMatchObject({ compose: undefined, drifted: [], staleImages: [] });
 });
 
-/** As Compose 2.26 writes it. */
+/** Dry-run output as printed by Compose 2.26. */
 const dryRun = ` DRY-RUN MODE -  Container theirs-redis2-1  Running
  DRY-RUN MODE -  Container theirs-redis1-1  Recreate
  DRY-RUN MODE -  Container theirs-redis1-1  Recreated
 `;
 
-test('a container that the file would make otherwise has drifted; one that the file does not know has not', async () => {
+test('a container that Compose would recreate has drifted, but one that is not in the file has not', async () => {
   const all = [made('redis1', 'zzz'), made('redis2', 'bbb'), made('stray', 'ccc')];
   const run = saying({ ...outputs, '--dry-run create': dryRun });
   const { engine } = await reading({ all, containers: all, run });
   expect(engine.drifted).toEqual([{ container: 'theirs-redis1-1', service: 'redis1' }]);
 });
 
-test('drift is not judged where another Compose made them: its hash would say nothing', async () => {
+test('drift is not checked if another Compose version created the containers, because the hashes differ', async () => {
   const all = [made('redis1', 'zzz', { 'com.docker.compose.version': '2.20.2' })];
   const { engine, unread } = await reading({ all, containers: all });
   expect(engine.drifted).toEqual([]);
@@ -136,7 +136,7 @@ test('drift is not judged where another Compose made them: its hash would say no
   ]);
 });
 
-test('without the passwords that our stack was made with, its drift is not judged', async () => {
+test('drift of the shipped stack is not checked without its original passwords', async () => {
   const own = { ...project, own: true, file: { ...project.file, requiredVariables: ['PAWS_REDIS_PASSWORD'] } };
   const compose = { command: ['docker', 'compose'], version: '2.26.1' };
   const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-no-secrets-')) };
@@ -144,7 +144,7 @@ test('without the passwords that our stack was made with, its drift is not judge
   await expect(drift).rejects.toThrow('the passwords they were made with are not on this machine');
 });
 
-test('an image that was replaced since its container was made is stale', async () => {
+test('an image that was replaced after its container was created is stale', async () => {
   const all = [made('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:old' })];
   const { engine } = await reading({ all, containers: all });
   expect(engine.staleImages).toEqual([{ image: 'redis', why: 'it was replaced since theirs-redis1-1 was made of it' }]);
@@ -156,7 +156,7 @@ test.each([
   ['the same index', 'sha256:new', 'sha256:amd64', 0],
   ['a new index with the same manifest', 'sha256:old', 'sha256:amd64', 0],
   ['a new manifest', 'sha256:old', 'sha256:rebuilt', 1],
-])("with the containerd store and a manifest's digest as label: %s", async (_, Image, digest, stale) => {
+])('staleness with the containerd store and a manifest digest as the label: %s', async (_, Image, digest, stale) => {
   const all = [made('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:amd64' })];
   const ImageManifestDescriptor = { digest: 'sha256:amd64', platform: { os: 'linux', architecture: 'amd64' } };
   const cli = saying({
@@ -167,7 +167,7 @@ test.each([
   expect((await reading({ all, containers: all, cli })).engine.staleImages).toHaveLength(stale);
 });
 
-test('a port of a service that does not run is held by another container, or by a program of this machine', async () => {
+test('a stopped service’s port is reported if another container or a local process holds it', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await new Promise((resolve) => server.once('listening', resolve));
@@ -192,7 +192,7 @@ services:
   ]);
 });
 
-test('what starts again and again holds its port itself', async () => {
+test('a restarting container’s own port is not reported as a conflict', async () => {
   const ours = projectOf("services: { redis1: { ports: ['127.0.0.1:2:6379'] } }");
   const loop = made('redis1', 'aaa');
   const ports = [{ port: 6379, hostIp: '127.0.0.1', hostPort: 2 }];
@@ -202,7 +202,7 @@ test('what starts again and again holds its port itself', async () => {
   expect(facts.portsHeld).toEqual([]);
 });
 
-test('stale are rules on the stack’s addresses for a bridge that is gone, in the form of Docker’s own', () => {
+test('only Docker-style NAT rules for the stack’s subnet and a removed bridge are stale', () => {
   const root = mkdtempSync(join(tmpdir(), 'paws-rules-'));
   mkdirSync(join(root, 'proc/self/net'), { recursive: true });
   writeFileSync(join(root, 'proc/self/net/dev'), '    lo:  1 1\nbr-aaaaaaaaaaaa: 7 7\n');
@@ -219,7 +219,7 @@ test('stale are rules on the stack’s addresses for a bridge that is gone, in t
   ]);
 });
 
-test('this machine: memory as it is, inotify from /proc, and nothing where there is no /proc', () => {
+test('machine facts include memory and the inotify limits from /proc, which are null without /proc', () => {
   const root = mkdtempSync(join(tmpdir(), 'paws-machine-'));
   expect(readMachineFacts(root)).toMatchObject({ inotifyInstances: null, inotifyWatches: null });
   const path = join(root, 'proc/sys/fs/inotify/max_user_instances');

@@ -12,7 +12,7 @@ import { fakeEngine } from '../helpers/fake-engine.ts';
 
 const now = Date.UTC(2026, 0, 15);
 
-/** As etcd writes them: cumulative, seconds. */
+/** Metrics in etcd's format: cumulative buckets, in seconds. */
 const metrics = (counts: Readonly<Record<string, number>>): string =>
   [
     '# TYPE etcd_disk_wal_fsync_duration_seconds histogram',
@@ -23,7 +23,7 @@ const metrics = (counts: Readonly<Record<string, number>>): string =>
     'etcd_server_quota_backend_bytes 2.68435456e+08',
   ].join('\n');
 
-test("an etcd's metrics: quota, changes of leader, time since its start, slowest of a hundred fsyncs", () => {
+test('etcd metrics yield the quota, leader changes, uptime and p99 fsync latency', () => {
   expect(
     parseEtcdMetrics(metrics({ '0.016': 980, '0.032': 989, '0.064': 990, '0.128': 1000, '+Inf': 1000 }), now),
   ).toEqual({
@@ -34,7 +34,7 @@ test("an etcd's metrics: quota, changes of leader, time since its start, slowest
   });
 });
 
-test('a few fsyncs tell nothing of a disk; what takes longer than the last bucket is longer than all', () => {
+test('p99 fsync latency is unknown with too few samples, and unbounded beyond the last bucket', () => {
   expect(parseEtcdMetrics(metrics({ '8.192': 0, '+Inf': 99 }), now).fsyncP99Ms).toBeNull();
   expect(parseEtcdMetrics(metrics({ '8.192': 90, '+Inf': 100 }), now).fsyncP99Ms).toBe(Number.MAX_SAFE_INTEGER);
   const nothing = { quotaBytes: null, leaderChanges: null, uptimeMs: null, fsyncP99Ms: null };
@@ -59,7 +59,7 @@ async function linesOf(said: string, ...details: readonly ContainerDetails[]) {
   return readLastLines(engine, details, now, unread);
 }
 
-test('last lines are read of who starts again and again, and of who ended with an error', async () => {
+test('last log lines are read for containers in a restart loop and for those that exited with an error', async () => {
   const lines = await linesOf(
     '2026-01-15T00:00:00.1Z why\n',
     container('between', { Status: 'restarting' }),
@@ -73,7 +73,7 @@ test('last lines are read of who starts again and again, and of who ended with a
   expect(lines).toEqual({ between: ['why'], again: ['why'], failed: ['why'] });
 });
 
-test('last lines hold no secret and no escape sequence', async () => {
+test('last log lines have secrets redacted and escape sequences removed', async () => {
   const said = [
     'connecting as postgres with correct-horse',
     '\x1b[31m\'requirepass "battery"\'\x1b[0m',
@@ -94,7 +94,7 @@ test('last lines hold no secret and no escape sequence', async () => {
   ]);
 });
 
-test('an engine that answers no more is as none that answers: the machine is told of all the same', async () => {
+test('an engine that stops responding is treated as missing, and the machine facts are still read', async () => {
   const engine = await fakeEngine([]).connect();
   const list = () => Promise.reject(new StackError('timeout', 'the engine has not answered within 5 s'));
   const facts = await readFacts({
@@ -109,7 +109,7 @@ test('an engine that answers no more is as none that answers: the machine is tol
   expect(facts.machine).not.toBeNull();
 });
 
-test('what cannot be read is said once, with why', async () => {
+test('each unreadable fact is reported once, with the reason', async () => {
   const unread = createUnread(50);
   const refused = () => Promise.reject(new StackError('refused', 'etcd1 refuses connections'));
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();

@@ -8,7 +8,7 @@ import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, ensureImages, eventually } from '../helpers/stack.ts';
 
-// A stack of somebody else's, who also says by our label what its members are.
+// A custom stack that also uses the paws-top label to declare a member's system.
 
 const project = 'foreign';
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-foreign-'));
@@ -35,7 +35,7 @@ beforeAll(async () => {
   await ensureImages();
   writeFileSync(join(folder, 'cache.env'), 'TZ=UTC');
   writeFileSync(join(folder, 'compose.yaml'), composeFile);
-  // What is merged from several files is judged as their sum.
+  // Several Compose files must be checked in their merged form.
   writeFileSync(join(folder, 'compose.override.yaml'), 'services: { cache: { labels: { from: override } } }');
   await compose('up', '--detach');
 });
@@ -44,11 +44,11 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('the doctor tells why one starts again and again; no drift of what stays, and no word of files of another stack', async () => {
+test('the doctor explains a restart loop, reports no false drift, and does not mention the shipped stack’s files', async () => {
   const { findings } = await eventually(async () => {
     const { stdout } = await runCli(['doctor', '--json', '--project', project]);
     const diagnosis = JSON.parse(stdout) as Diagnosis;
-    // A busy engine may have left something out.
+    // A busy engine may have left some facts unread.
     const isWhole = diagnosis.unread.every((what) => what.startsWith('The settings of'));
     return isWhole && diagnosis.findings.some(({ check }) => check === 'containers.restart-loop') ? diagnosis : null;
   }, 100_000);
@@ -69,7 +69,7 @@ test('the doctor tells why one starts again and again; no drift of what stays, a
   expect(JSON.stringify(findings)).not.toMatch(/compose\/\.env|PAWS_|paws-top (up|profile)/);
 });
 
-test('a second network comes and goes, and nothing bad has happened', async () => {
+test('connecting and disconnecting a second network produces only info events', async () => {
   const name = `${project}-debug`;
   const network = await docker.createNetwork({ Name: name });
   onTestFinished(() => network.remove());

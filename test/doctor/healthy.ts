@@ -1,39 +1,39 @@
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import { fixture } from '../systems/fixture.ts';
 
-/** May be changed, all the way down. */
+/** A deeply mutable version of `T`. */
 type Draft<T> = T extends string | number | boolean | null | undefined
   ? T
   : T extends readonly (infer Item)[]
     ? Draft<Item>[]
     : { -readonly [Key in keyof T]: Draft<T[Key]> };
 
-/** What a container said last and the like is not in the recording: nothing ailed. */
+/** The fixtures contain no last log lines or similar facts, because the stack was healthy. */
 const recorded: Readonly<Record<string, DoctorFacts>> = {
   full: fixture<DoctorFacts>('doctor', 'healthy'),
   minimal: fixture<DoctorFacts>('doctor', 'healthy-minimal'),
 };
 
-/** What the doctor read of a healthy stack, on a machine of which nothing is known. */
+/** Returns the recorded doctor facts of a healthy stack, without machine facts. */
 export function healthyFacts(profile: 'full' | 'minimal' = 'full'): Draft<DoctorFacts> {
   return structuredClone(recorded[profile]) as Draft<DoctorFacts>;
 }
 
-/** The healthy full stack with one thing changed. */
+/** Returns the facts of the healthy full stack with `change` applied. */
 export function altered(change: (facts: Draft<DoctorFacts>) => void): DoctorFacts {
   const facts = healthyFacts();
   change(facts);
   return facts as DoctorFacts;
 }
 
-/** The member, to be changed; fails the test where there is none. */
+/** Finds a member by name so that a test can modify it. Throws if it does not exist. */
 export function of<T extends { readonly member: string }>(members: readonly T[], name: string): T {
   const found = members.find(({ member }) => member === name);
   if (found === undefined) throw new Error(`${name} was not recorded`);
   return found;
 }
 
-/** What a member claims in the recorded snapshot. */
+/** Returns the status that a member reported in the recorded snapshot. */
 export function claimOf(facts: Draft<DoctorFacts>, system: 'etcd' | 'patroni' | 'redis' | 'sentinel', name: string) {
   const rows = facts.seen?.snapshot[system] as { name: string; reading: { value: Record<string, unknown> } }[];
   const found = rows.find((row) => row.name === name);

@@ -47,12 +47,12 @@ const engine: EngineFacts = {
 
 const seenOf = (snapshot: Snapshot): DoctorFacts['seen'] => ({ snapshot, report: report(snapshot) });
 
-/** The containers that the fixture has started, started just before the snapshot. */
+/** The fixture's containers, with a start time shortly before the snapshot. */
 const containers = fullStack().map(
   (each): ContainerDetails => ({ ...each, container: { ...each.container, startedAt: now - 120_000 } }),
 );
 
-/** What machine and engine say of a healthy stack. */
+/** The machine and engine facts of a healthy stack. */
 export const healthyMachine: DoctorFacts = {
   seen: seenOf(healthySnapshot()),
   machine,
@@ -77,7 +77,7 @@ const seeing = (...change: Parameters<typeof having> extends [Snapshot, ...infer
   seen: seenOf(having(healthySnapshot(), ...change)),
 });
 
-/** Changes what the engine says of one container. */
+/** Returns the healthy facts with one container's details changed. */
 function withContainer(service: string, change: (each: ContainerDetails) => Partial<ContainerDetails>): DoctorFacts {
   const changed = containers.map((each) => (each.container.service === service ? { ...each, ...change(each) } : each));
   return { ...healthyMachine, containers: changed };
@@ -95,7 +95,7 @@ const withEnv = (env: Readonly<Record<string, string>>, argv?: readonly string[]
 
 type Told = Pick<Ailment, 'level' | 'subject'> & { readonly text: RegExp };
 
-/** How facts must be for a check to find something, and what it then says. */
+/** A test case: facts that trigger a check, and the expected findings. */
 export type AilmentCase = {
   readonly check: string;
   readonly when: string;
@@ -119,7 +119,7 @@ const one = (
 
 const unlimited = containers.map((each) => ({ ...each, container: { ...each.container, memoryLimitBytes: null } }));
 
-/** At least one for each check on machine and containers. */
+/** At least one case for each machine and container check. */
 export const machineAilments: readonly AilmentCase[] = [
   one(
     'machine.engine',

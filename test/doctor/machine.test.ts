@@ -14,7 +14,7 @@ import { healthyMachine, machineAilments } from './machine-ailments.ts';
 
 const examined = (facts: DoctorFacts) => diagnose(facts, checks, { at: 0, tookMs: 1 });
 
-test('on a healthy machine with a healthy stack nothing is found', () => {
+test('a healthy machine with a healthy stack has no findings', () => {
   expect(examined(healthyMachine).findings).toEqual([]);
   expect(healthyMachine.containers).toHaveLength(13);
 });
@@ -30,12 +30,12 @@ for (const { check, when, facts, found } of machineAilments) {
   });
 }
 
-test('every check on machine and containers is shown to find something, and only where it is wrong', () => {
+test('every machine and container check has a test case that triggers it', () => {
   const own = [...machineChecks, tlsCheck, ...containerChecks].map(({ id }) => id);
   expect(new Set(machineAilments.map(({ check }) => check))).toEqual(new Set(own));
 });
 
-test('what did not answer in time is no finding: figures of containers, Compose, last words', () => {
+test('timeouts reading container metrics, the Compose version or last log lines add no findings', () => {
   const late: Problem = { kind: 'timeout', message: 'no answer', cause: null, tookMs: 2_000 };
   const usage = { status: 'failed', value: null, at: null, tookMs: null, problem: late } as const;
   const snapshot = having(healthySnapshot(), containing('redis1', { usage }));
@@ -49,7 +49,7 @@ test('what did not answer in time is no finding: figures of containers, Compose,
   expect(silent.map(({ how }) => how)).toEqual(['it said nothing before it ended']);
 });
 
-test('no value of a password is told', () => {
+test('findings never contain a password’s value', () => {
   const secret = 'letmein';
   const facts = { ...healthyMachine, containers: [containerWith({ env: { REDIS_PASSWORD: secret } })] };
   const { findings } = examined(facts);
@@ -57,7 +57,7 @@ test('no value of a password is told', () => {
   expect(JSON.stringify(findings)).not.toContain(secret);
 });
 
-test('a password of one’s own, a file that holds one and a working folder are none that everybody tries', () => {
+test('a strong password, a password file and the PWD variable are not reported as default passwords', () => {
   const env = {
     REDIS_PASSWORD: '8f0c2d',
     POSTGRES_PASSWORD_FILE: '/run/secrets/postgres',
@@ -67,7 +67,7 @@ test('a password of one’s own, a file that holds one and a working folder are 
   expect(examined({ ...healthyMachine, containers: [containerWith({ env })] }).findings).toEqual([]);
 });
 
-test('a task that has done its work, and a plain program’s port on loopback, are no ailments', () => {
+test('a finished task and a port published on loopback are not findings', () => {
   const task = containerWith({ container: { state: 'exited', exitCode: 0 }, pid: null });
   const program = containerWith({ ports: [{ port: 80, hostIp: '127.0.0.1', hostPort: 8080 }] });
   expect(examined({ ...healthyMachine, containers: [task, program] }).findings).toEqual([]);
@@ -78,20 +78,23 @@ test.each([
   ['none', { none: {} }],
   ['host', { host: {} }],
   ['bridge', { bridge: { IPAddress: '172.17.0.2', Aliases: null } }],
-])('who is to be without a network of the project is not cut off: %s', (NetworkMode, Networks) => {
-  const Labels = { 'com.docker.compose.service': 'app', 'com.docker.compose.container-number': '1' };
-  const State = { Status: 'running', Pid: 7 };
-  const app = toDetails({
-    Name: '/app',
-    State,
-    Config: { Labels },
-    HostConfig: { NetworkMode },
-    NetworkSettings: { Networks },
-  });
-  expect(examined({ ...healthyMachine, containers: [app] }).findings).toEqual([]);
-});
+])(
+  'a container that is deliberately outside the project’s network is not reported as disconnected: %s',
+  (NetworkMode, Networks) => {
+    const Labels = { 'com.docker.compose.service': 'app', 'com.docker.compose.container-number': '1' };
+    const State = { Status: 'running', Pid: 7 };
+    const app = toDetails({
+      Name: '/app',
+      State,
+      Config: { Labels },
+      HostConfig: { NetworkMode },
+      NetworkSettings: { Networks },
+    });
+    expect(examined({ ...healthyMachine, containers: [app] }).findings).toEqual([]);
+  },
+);
 
-test('what could not be read is no finding, with an engine elsewhere and with none', () => {
+test('unreadable facts produce no findings, with a remote engine or with none', () => {
   const engine = healthyMachine.engine;
   if (engine === null) throw new Error('the healthy machine has an engine');
   const blind: DoctorFacts = {
@@ -116,7 +119,7 @@ test('what could not be read is no finding, with an engine elsewhere and with no
   expect(examined({ ...blind, engine: null, containers: [] }).findings).toEqual([]);
 });
 
-test('the worst comes first, and each finding has everything that a person needs', () => {
+test('findings are sorted by severity, and all their descriptive fields are filled in', () => {
   const facts = machineAilments.find(({ check }) => check === 'containers.paused')?.facts ?? healthyMachine;
   const both = { ...facts, machine: { ...facts.machine, inotifyInstances: 1 } };
   const { findings } = examined(both);
@@ -126,7 +129,7 @@ test('the worst comes first, and each finding has everything that a person needs
   }
 });
 
-test('ids are unique, and every sentence is one', () => {
+test('check ids are unique, and each explanation is a full sentence', () => {
   const ids = checks.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);
   for (const { id, why } of checks) expect({ id, why }).toEqual({ id, why: expect.stringMatching(/^[A-Z].*\.$/) });

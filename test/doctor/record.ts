@@ -1,7 +1,7 @@
 /**
- * Writes down what the doctor reads of a healthy stack, without its secrets:
+ * Records the doctor's facts of a healthy stack as a fixture, without secrets:
  *
- *   node test/doctor/record.ts PROJECT > test/fixtures/doctor/healthy.json
+ * `node test/doctor/record.ts PROJECT > test/fixtures/doctor/healthy.json`
  */
 
 import { readStackFacts } from '../../source/doctor/facts-stack.ts';
@@ -34,7 +34,7 @@ const details = all.filter(({ container }) => topology.containers.some(({ name }
 const facts = await readStackFacts({ engine, access, details });
 engine.close();
 
-/** What a container is given may be secret. */
+/** Removes a container's arguments, environment and labels, which may contain secrets. */
 const bare = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {} });
 const seen = { snapshot: view.snapshot, report: view.report };
 const text = JSON.stringify(

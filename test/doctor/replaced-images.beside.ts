@@ -8,7 +8,7 @@ import { ensureImages } from '../helpers/stack.ts';
 const docker = (...args: readonly string[]): string => execFileSync('docker', args, { encoding: 'utf8' }).trim();
 const cli: Run = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });
 
-test("an image is replaced when its tag has moved, not when Compose's label holds another digest", async () => {
+test('an image counts as replaced when its tag has moved, not when the Compose label holds a different digest', async () => {
   await ensureImages();
   const image = `replaced-${process.pid}:latest`;
   docker('tag', 'paws-top/redis', image);

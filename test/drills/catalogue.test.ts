@@ -7,7 +7,7 @@ import { seenAs, seenWith } from './seen.ts';
 
 const ids = (drills: readonly { readonly id: string }[]) => drills.map((drill) => drill.id);
 
-test('every drill of the design is there, once', () => {
+test('the catalogue contains each planned drill exactly once', () => {
   expect(ids(catalogue)).toEqual([...new Set(ids(catalogue))]);
   expect(ids(catalogue)).toEqual(
     expect.arrayContaining([
@@ -20,17 +20,20 @@ test('every drill of the design is there, once', () => {
   );
 });
 
-test('only the loss of the quorum goes past the tolerance', () => {
+test('only the quorum loss drill exceeds the tolerance', () => {
   expect(ids(catalogue.filter((drill) => drill.beyondTolerance))).toEqual(['etcd-quorum-loss']);
 });
 
-test.each(catalogue.map((drill) => [drill.id, drill] as const))('%s reads well and watches something', (_, drill) => {
-  expect(drill.label.split(' ').length).toBeLessThanOrEqual(4);
-  expect(drill.does).toMatch(/^[A-Z].*\.$/);
-  expect(Object.keys(drill.expects).length).toBeGreaterThan(0);
-});
+test.each(catalogue.map((drill) => [drill.id, drill] as const))(
+  '%s has a short label, a full-sentence description and a system to measure',
+  (_, drill) => {
+    expect(drill.label.split(' ').length).toBeLessThanOrEqual(4);
+    expect(drill.does).toMatch(/^[A-Z].*\.$/);
+    expect(Object.keys(drill.expects).length).toBeGreaterThan(0);
+  },
+);
 
-test('a loss is promised nowhere where Redis fails over by itself, and everywhere else', () => {
+test('only drills with an unplanned Redis failover allow data loss', () => {
   const promised = catalogue.map((drill) => [
     drill.id,
     Object.values(drill.expects).every(({ loss }) => loss === 'none'),
@@ -45,12 +48,12 @@ test('a loss is promised nowhere where Redis fails over by itself, and everywher
   ]);
 });
 
-describe('which of them a stack is offered', () => {
-  test('the full one: all', () => {
+describe('the drills offered for a stack', () => {
+  test('the full stack gets all drills', () => {
     expect(drillsFor(seenWith())).toEqual(catalogue);
   });
 
-  test('without Sentinels: none that asks one, and not the one that kills one', () => {
+  test('a stack without Sentinels gets no drill that uses or kills one', () => {
     const offered = ids(drillsFor(seenAs(h.healthySnapshot({ sentinel: null }))));
     expect(ids(catalogue).filter((id) => !offered.includes(id))).toEqual([
       'redis-failover',
@@ -59,18 +62,18 @@ describe('which of them a stack is offered', () => {
     ]);
   });
 
-  test('etcd alone: its own', () => {
+  test('an etcd-only stack gets only the etcd drills', () => {
     const offered = drillsFor(seenAs(h.healthySnapshot({ patroni: null, redis: null, sentinel: null })));
     expect(ids(offered)).toEqual(['etcd-leader-kill', 'etcd-follower-kill', 'etcd-move-leader', 'etcd-quorum-loss']);
   });
 });
 
-describe('a drill by its name', () => {
-  test('as it stands in the catalogue', () => {
+describe('finding a drill by name', () => {
+  test('returns the catalogue entry', () => {
     expect(findDrill('cascade', seenWith())).toBe(catalogue.find((drill) => drill.id === 'cascade'));
   });
 
-  test('a network drill at a member watches the system that the member belongs to', () => {
+  test('a network drill targeted at a member measures that member’s system', () => {
     expect(findDrill('slow-network:redis2', seenWith())).toMatchObject({
       id: 'slow-network:redis2',
       breaks: [{ fault: { kind: 'delay' }, target: { member: 'redis2' } }],
@@ -83,7 +86,7 @@ describe('a drill by its name', () => {
     ['patroni-leader-klil', /no drill is called "patroni-leader-klil"; there are patroni-leader-kill, /],
     ['slow-network:redis9', /no member is called "redis9"; there are etcd1, /],
     ['cascade:redis1', /"cascade" chooses its target by role; a member can be named for slow-network, network-loss, /],
-  ])('%s: what is allowed is said', (word, message) => {
+  ])('%s is rejected with the list of valid names', (word, message) => {
     const find = () => findDrill(word, seenWith());
     expect(find).toThrow(StackError);
     expect(find).toThrow(message);

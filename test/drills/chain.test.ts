@@ -11,7 +11,7 @@ import { facts, seenWith } from './seen.ts';
 const file = (name: string) =>
   readFileSync(join(import.meta.dirname, '..', 'fixtures', 'chains', `${name}.yaml`), 'utf8');
 
-/** The sentence that a chain is refused with. */
+/** Returns the error message with which a drill file is rejected. */
 function refusal(text: string, stack?: ChainStack): string {
   try {
     parseChain(text, 'x', stack);
@@ -23,10 +23,10 @@ function refusal(text: string, stack?: ChainStack): string {
 }
 const step = (...lines: string[]) => `name: x\nsteps:\n  - ${lines.join('\n    ')}\n`;
 
-describe('a chain that is well formed', () => {
+describe('a valid drill file', () => {
   const chain = parseChain(file('rough-night'), 'rough-night');
 
-  test('its steps, times in ms', () => {
+  test('is parsed into steps, with times in ms', () => {
     expect(chain.name).toBe('A rough night');
     expect(chain.steps.slice(0, 4)).toEqual([
       {
@@ -40,7 +40,7 @@ describe('a chain that is well formed', () => {
     ]);
   });
 
-  test('a drill of its own, held to what the file says', () => {
+  test('can define a custom drill with its own limits', () => {
     expect(chain.steps[4]).toEqual({
       kind: 'drill',
       limits: { redis: { writableMs: 8000 } },
@@ -56,7 +56,7 @@ describe('a chain that is well formed', () => {
     });
   });
 
-  test('several faults at once', () => {
+  test('can inject several faults at once', () => {
     expect(chain.steps[5]).toMatchObject({
       drill: {
         breaks: [
@@ -70,13 +70,13 @@ describe('a chain that is well formed', () => {
     });
   });
 
-  test('past the tolerance only where it is said, and then until it is mended', () => {
+  test('can explicitly exceed the tolerance, and then expects an outage until healed', () => {
     expect(chain.steps[6]).toMatchObject({
       drill: { beyondTolerance: true, hold: { ms: 20_000 }, expects: { etcd: { outage: 'until-healed' } } },
     });
   });
 
-  test('its own drills can be planned like those of the catalogue', () => {
+  test('has custom drills that can be planned like built-in ones', () => {
     const own = chain.steps.flatMap((one) =>
       one.kind === 'drill' && typeof one.drill !== 'string' ? [one.drill] : [],
     );
@@ -89,11 +89,11 @@ describe('a chain that is well formed', () => {
   });
 });
 
-test('without a name it has its file’s', () => {
+test('a drill file without a name takes the file’s name', () => {
   expect(parseChain('steps: [drill: cascade]', 'rough-night').name).toBe('rough-night');
 });
 
-test('words as people type them: capitals, blanks from a web page, lines of an old Mac', () => {
+test('parsing tolerates capitals, no-break spaces and CR line endings', () => {
   const typed = `steps:
 \u00A0 - drill: Slow-Network:redis2
   - until: OK\u00A0
@@ -111,7 +111,7 @@ test('words as people type them: capitals, blanks from a web page, lines of an o
   expect(pause).toMatchObject({ drill: { breaks: [{ fault: { kind: 'pause' }, target: 'redis.master' }] } });
 });
 
-describe('an invalid file is refused with its name, the line and the problem', () => {
+describe('an invalid file is rejected with its name, the line and the problem', () => {
   test.each([
     ['unknown-drill', /^x, line 4: .*"patroni-leader-klil".*did you mean "patroni-leader-kill"/],
     ['no-unit', /^x, line 4: "wait" must be a duration/],
@@ -176,7 +176,7 @@ describe('every step is checked against the stack before the first one runs', ()
     expect(refusal(late(entry), stack)).toMatch(new RegExp(`^x, line 3: .*${problem.source}`));
   });
 
-  test('an application may come from the file, or from elsewhere', () => {
+  test('an application may be configured in the file or outside it', () => {
     const text = late('{ drill: redis-switchover, expect: { app: { outage: 3s, failed: 5% } } }');
     const expected = { limits: { app: { outageMs: 3000, failedPercent: 5 } } };
     expect(parseChain(`${text}app: http://shop/`, 'x', stack).steps[1]).toMatchObject(expected);
@@ -193,11 +193,11 @@ describe('every step is checked against the stack before the first one runs', ()
   });
 });
 
-describe('what a step asked for', () => {
+describe('the limits of a step', () => {
   const [result] = patroniLeaderKill.systems;
   if (result === undefined || result.outageMs === null) throw new Error('the fixture has no figures');
 
-  test('is kept, or is said not to be', () => {
+  test('are met, or are reported as exceeded', () => {
     const outageMs = result.outageMs ?? 0;
     expect(brokenLimits({ patroni: { outageMs, lost: 0 } }, patroniLeaderKill)).toEqual([]);
     expect(brokenLimits({ patroni: { outageMs: 1000 } }, patroniLeaderKill)).toEqual([
@@ -205,7 +205,7 @@ describe('what a step asked for', () => {
     ]);
   });
 
-  test('is not kept by a figure that was not measured', () => {
+  test('are violated by a missing measurement', () => {
     const unread = { ...patroniLeaderKill, systems: [{ ...result, writes: { ...result.writes, lost: null } }] };
     expect(brokenLimits({ patroni: { lost: 0 }, redis: { lost: 0 } }, unread)).toEqual([
       'patroni: nobody knows how many acknowledged writes were lost, at most 0 were asked for',

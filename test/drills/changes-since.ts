@@ -1,6 +1,6 @@
 import { docker, ofStack } from '../helpers/stack.ts';
 
-/** What the engine has told of our containers since; health checks are none of it. */
+/** Returns the engine's lifecycle events for the stack's containers since `epochS`, excluding health checks. */
 export async function changesSince(epochS: number): Promise<readonly string[]> {
   const stream = await docker.getEvents({
     since: epochS,

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { monotonicOf, watchInjection } from '../../source/drills/clock.ts';
 import type { EngineEvent } from '../../source/engine/types.ts';
 
-/** An engine whose clock is ahead of ours, and whose events are said by hand. */
+/** A fake engine whose clock is `aheadMs` ahead of ours, and whose events the test emits. */
 function engine({ aheadMs = 0 } = {}) {
   let say: (event: EngineEvent) => void = () => {};
   let lose: (error: Error) => void = () => {};
@@ -34,7 +34,7 @@ function watch(given: ReturnType<typeof engine>) {
   return watching;
 }
 
-test('an epoch time lands where it was on the monotonic clock', () => {
+test('an epoch time is converted to the matching monotonic time', () => {
   const before = performance.now();
   const at = monotonicOf(Date.now() - 5_000);
   expect(at).toBeGreaterThan(before - 5_002);
@@ -45,7 +45,7 @@ test('an epoch time lands where it was on the monotonic clock', () => {
   expect(ahead).toBeLessThan(performance.now() + 2);
 });
 
-test('the first event of the container and the action counts, by the time it carries', async () => {
+test('returns the timestamp of the first event that matches the container and action', async () => {
   const docker = engine();
   const { ready, timeOf } = watch(docker);
   await ready;
@@ -64,7 +64,7 @@ test('the first event of the container and the action counts, by the time it car
   expect(await told).toBe(since + 3.25);
 });
 
-test('what was told before it was asked for counts too', async () => {
+test('an event that arrived before the query is found too', async () => {
   const docker = engine();
   const { ready, timeOf } = watch(docker);
   await ready;
@@ -74,7 +74,7 @@ test('what was told before it was asked for counts too', async () => {
   expect(await timeOf('abc', ['pause'], at - 100, 1_000)).toBe(at);
 });
 
-test('an engine whose clock goes differently is asked by its own time', async () => {
+test('events are matched correctly when the engine’s clock is skewed', async () => {
   const docker = engine({ aheadMs: 90_000 });
   const { ready, timeOf, skewMs } = watch(docker);
   await ready;
@@ -86,7 +86,7 @@ test('an engine whose clock goes differently is asked by its own time', async ()
   expect(Math.abs(monotonicOf(told ?? 0, skewMs()) - monotonicOf(since + 10))).toBeLessThan(50);
 });
 
-test('an event that does not come is null after the wait, also when the stream was lost', async () => {
+test('a missing event gives null after the timeout, even if the stream was lost', async () => {
   const docker = engine();
   const { ready, timeOf } = watch(docker);
   await ready;
@@ -94,7 +94,7 @@ test('an event that does not come is null after the wait, also when the stream w
   expect(await timeOf('abc', ['kill'], Date.now(), 50)).toBeNull();
 });
 
-test('an engine that does not let its events be watched says so', async () => {
+test('ready rejects if the engine refuses the event stream', async () => {
   const { watched } = engine();
   const refuse = async function* (): AsyncGenerator<EngineEvent> {
     yield await Promise.reject(new Error('closed to this user'));

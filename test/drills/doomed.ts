@@ -1,6 +1,6 @@
 /**
- * Breaks a container as a drill does and dies at the moment that it is told, by its own hand where that must be exact.
- * argv[2]: Doom as JSON. Prints the dead-man's pid, then `measuring` where it lives to measure.
+ * Injects a fault like a drill, then dies at the configured moment, killing itself if the timing must be exact. argv[2]
+ * is a `Doom` as JSON. Prints the watchdog's pid, then `measuring` if it reaches that stage.
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,10 +18,10 @@ import { seenAs } from './seen.ts';
 export type Doom = {
   readonly project: string;
   readonly target: Target;
-  /** Whom a partition cuts from. */
+  /** The member that a partition separates the target from. */
   readonly peer: Pick<Member, 'name' | 'system' | 'container'>;
   readonly fault: Fault;
-  /** `asking`: the engine has been asked, and has not answered. */
+  /** `asking` means that the request was sent to the engine and has not been answered yet. */
   readonly dies: 'before' | 'asking' | 'after' | 'measuring';
   readonly deadlineMs: number;
 };
@@ -56,7 +56,7 @@ await openJournal({ env, project }).write({
 if (dies === 'before') die();
 const injected = inject();
 if (dies === 'asking') {
-  await sleep(fault.kind === 'stop' ? 1_000 : 150); // it is given 5 s to stop; rules take half a second
+  await sleep(fault.kind === 'stop' ? 1_000 : 150); // a stop has a 5 s grace period; network rules take half a second
   die();
 }
 await injected;

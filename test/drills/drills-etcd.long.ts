@@ -8,7 +8,7 @@ beforeAll(ensureStack);
 const passed = { code: 0, report: { verdict: 'passed', healed: true } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
-test('a killed etcd leader: etcd writable within 4 s, and Patroni keeps its leader', async () => {
+test('after the etcd leader is killed, etcd is writable within 4 s and Patroni keeps its leader', async () => {
   const run = await drilled('etcd-leader-kill');
   expect(run).toMatchObject(passed);
   const [etcd, patroni] = [resultOf(run.report, 'etcd'), resultOf(run.report, 'patroni')];
@@ -19,13 +19,13 @@ test('a killed etcd leader: etcd writable within 4 s, and Patroni keeps its lead
   expect(patroni.writes).toMatchObject(nothingLost);
 });
 
-test('without a quorum nobody writes until it is healed, and then everything is back', async () => {
+test('quorum loss blocks all writes until it is healed, and then everything recovers', async () => {
   const run = await drilled('etcd-quorum-loss');
   expect(run).toMatchObject(passed);
   const healedAt = run.report.healedMs ?? 0;
   expect(healedAt).toBeGreaterThan(20_000);
   const [etcd, patroni] = [resultOf(run.report, 'etcd'), resultOf(run.report, 'patroni')];
-  // Without its quorum etcd stops at once, and Patroni's leader after what ttl and retry_timeout leave it.
+  // Without a quorum etcd stops at once; the Patroni leader stops after a delay set by ttl and retry_timeout.
   expect(etcd.outageMs).toBeGreaterThan(20_000);
   expect(patroni.outageMs).toBeGreaterThan(1_000);
   for (const { phases, writes } of [etcd, patroni]) {

@@ -14,7 +14,7 @@ function begun(id: string): RunningDrill {
   return running;
 }
 
-/** What the drill that runs now has paused, by its journal. */
+/** Finds the container that the running drill has paused, from its journal. */
 async function paused() {
   const entries = journalFiles().map((path) => JSON.parse(readFileSync(path, 'utf8')) as JournalEntry);
   const entry = entries.find(({ undo }) => undo.some(({ op }) => op === 'unpause'));
@@ -25,19 +25,19 @@ async function paused() {
   return { deadlineAt: entry.deadlineAt, isPaused, name: undo.name };
 }
 
-test('killed with SIGKILL while it recovers, it leaves nothing: all is undone by the deadline without help', async () => {
+test('if a drill is killed with SIGKILL during recovery, the watchdog undoes everything before the deadline', async () => {
   const running = begun('redis-master-pause');
   await running.says(/^recovering:/m);
   const { deadlineAt, isPaused, name } = await paused();
   expect(await isPaused()).toBe(true);
-  expect(processes()).toHaveLength(2); // itself, and the dead-man
+  expect(processes()).toHaveLength(2); // the drill and its watchdog
 
   running.signal('SIGKILL');
   const killed = performance.now();
   expect(await running.finished).toMatchObject({ code: 137, report: null });
   const left = deadlineAt - Date.now();
   expect(left).toBeGreaterThan(30_000);
-  // Looked at without our own commands, which would heal at their start.
+  // Ask Docker directly, because paws-top commands would heal at startup.
   await eventually(async () => ((await isPaused()) ? null : true), left);
   process.stdout.write(`undone ${Math.round(performance.now() - killed)} ms after the kill, ${left} ms were left\n`);
   await eventually(() => (journalFiles().length === 0 && processes().length === 0 ? true : null), 30_000);
@@ -49,7 +49,7 @@ test('killed with SIGKILL while it recovers, it leaves nothing: all is undone by
   await healthy();
 });
 
-test('Ctrl+C while it recovers: it heals first, says so, and ends with 130 within 15 s', async () => {
+test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within 15 s', async () => {
   const running = begun('patroni-leader-pause');
   await running.says(/^recovering:/m);
   const { isPaused } = await paused();
@@ -68,7 +68,7 @@ test('Ctrl+C while it recovers: it heals first, says so, and ends with 130 withi
   expect(await leftovers()).toEqual([]);
 });
 
-test('Ctrl+C twice: it ends at once, and the dead-man heals', async () => {
+test('a second Ctrl+C exits at once, and the watchdog heals', async () => {
   const running = begun('patroni-leader-pause');
   await running.says(/^recovering:/m);
   const { isPaused } = await paused();

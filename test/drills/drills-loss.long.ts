@@ -9,7 +9,7 @@ import { containerOf, ensureStack, eventually, healthy, status } from '../helper
 
 beforeAll(ensureStack);
 
-/** Patroni's REST API, with the credentials that it wants for changes. */
+/** Patches Patroni's configuration through its REST API, with the required credentials. */
 async function configure(change: object): Promise<void> {
   const { Config, NetworkSettings } = await (await containerOf('patroni1')).inspect();
   const variable = (name: string) => Config.Env.find((text) => text.startsWith(`${name}=`))?.slice(name.length + 1);
@@ -23,7 +23,7 @@ async function configure(change: object): Promise<void> {
   if (code !== 200) throw new Error(`PATCH /config: ${code}`);
 }
 
-/** Whether the leader's commits wait for a standby, as Postgres itself has it. */
+/** Whether the leader's commits wait for a standby, according to PostgreSQL itself. */
 async function commitsWait(): Promise<boolean> {
   const leader = (await status()).report.patroni?.leader ?? '';
   return (await sql(leader, 'show synchronous_standby_names')) !== '';
@@ -37,7 +37,7 @@ steps:
     expect: { patroni: { lost: 0 } }
 `;
 
-test('without synchronous replication, what is acknowledged after replication is cut is lost, id by id', async () => {
+test('without synchronous replication, writes acknowledged after replication is cut are reported as lost, by id', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'paws-top-chain-'));
   onTestFinished(async () => {
     await rm(folder, { recursive: true });
@@ -53,7 +53,7 @@ test('without synchronous replication, what is acknowledged after replication is
   const recorder = await startRecording();
   const running = startDrill(['--file', join(folder, 'chain.yaml'), '--yes', '--json']);
   onTestFinished(() => running.end(), 60_000);
-  // What the new leader has, read by somebody else before the ledger is cleaned.
+  // Read the new leader's rows independently, before the ledger is cleaned up.
   await running.says(/^healing:/m, 90_000);
   const leader = await eventually(async () => {
     for (const name of ['patroni1', 'patroni2', 'patroni3']) {
@@ -67,26 +67,26 @@ test('without synchronous replication, what is acknowledged after replication is
   const { code, report } = await running.finished;
   if (report === null) throw new Error('no report');
   expect(code).toBe(1);
-  // Where nothing is promised, losing is no failure of the system; the chain asked for more.
+  // The system does not guarantee zero data loss, so only the drill file's stricter limit fails.
   expect(report).toMatchObject({ verdict: 'failed', healed: true, why: expect.stringMatching(/^patroni.*asked for/) });
   const { phases, writes, lostWrites, failures } = resultOf(report, 'patroni');
   expect(failures).toEqual([]);
   expect(writes.durability).toMatch(/^asynchronous/);
-  expect(writes.lost).toBeGreaterThan(20); // 2 s at twice 20 a second, less what was on its way
-  expect(lostWrites).toHaveLength(Math.min(100, writes.lost ?? 0)); // so many are listed
+  expect(writes.lost).toBeGreaterThan(20); // 2 s at 2 × 20 writes per second, minus those in flight
+  expect(lostWrites).toHaveLength(Math.min(100, writes.lost ?? 0)); // the report lists at most 100
   expect(report.why).toContain(`${writes.lost} of ${writes.acked} acknowledged writes lost (asynchronous`);
 
   const killedAt =
     report.timeline.find(({ source, text }) => source === 'docker' && text.startsWith('kill'))?.atMs ?? 0;
   expect(killedAt).toBeGreaterThan(0);
   const [first, last] = [lostWrites.at(0), lostWrites.at(-1)];
-  expect(first?.ackedMs).toBeGreaterThan(-500); // the rules are in place a moment before the helper's end is told
+  expect(first?.ackedMs).toBeGreaterThan(-500); // the rules take effect shortly before the helper reports its end
   expect(last?.ackedMs).toBeLessThan(phases.writableMs ?? 0);
   expect(lostWrites.filter(({ id }) => kept.has(id))).toEqual([]);
   expect(new Set(lostWrites.map(({ member }) => member))).toEqual(new Set([resultOf(report, 'patroni').leaderBefore]));
   expect(kept.size).toBeGreaterThan(20);
 
-  // Who only watched knows it by one write a second.
+  // A passive monitor detects the data loss from its heartbeat of one write per second.
   const told = await eventually(
     () => soFar(recorder.file).events.find(({ fact, lostMs }) => fact?.topic === 'patroni.writable' && lostMs) ?? null,
     10_000,

@@ -10,7 +10,7 @@ beforeAll(ensureStack);
 const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: project } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
-test('a killed leader is replaced within 25 s, nothing is lost, and an outsider sees the same gap', async () => {
+test('a killed leader is replaced within 25 s without data loss, and an independent client sees the same downtime', async () => {
   const outsider = await callOutsider();
   onTestFinished(() => outsider.remove());
   const run = await drilled('patroni-leader-kill');
@@ -39,13 +39,13 @@ test('a killed leader is replaced within 25 s, nothing is lost, and an outsider 
 }, 240_000);
 
 test(
-  'patroni-leader-partition: writable within 28 s, nothing lost, what went through the old primary is told; no second drill meanwhile',
+  'patroni-leader-partition is writable within 28 s without data loss, reports writes to the old primary, and blocks a second drill',
   () => expectReplaced('patroni-leader-partition'),
   240_000,
 );
 
 test(
-  'patroni-leader-pause: writable within 28 s, nothing lost, what went through the old primary is told',
+  'patroni-leader-pause is writable within 28 s without data loss, and reports writes to the old primary',
   () => expectReplaced('patroni-leader-pause'),
   240_000,
 );

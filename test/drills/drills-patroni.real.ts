@@ -8,7 +8,7 @@ beforeAll(ensureStack);
 const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: project } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
-test.each(['patroni-leader-stop', 'patroni-switchover'])('%s: writable within 5 s, nothing lost', async (id) => {
+test.each(['patroni-leader-stop', 'patroni-switchover'])('%s is writable within 5 s without data loss', async (id) => {
   const run = await drilled(id);
   expect(run).toMatchObject(passed);
   const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
@@ -18,7 +18,7 @@ test.each(['patroni-leader-stop', 'patroni-switchover'])('%s: writable within 5 
   expect(leaderAfter).not.toBe(leaderBefore);
 });
 
-test('patroni-postgres-crash: measured, and the same member leads as before', async () => {
+test('patroni-postgres-crash measures an outage and keeps the same leader', async () => {
   const run = await drilled('patroni-postgres-crash');
   expect(run).toMatchObject(passed);
   const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');

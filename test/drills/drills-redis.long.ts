@@ -7,7 +7,7 @@ beforeAll(ensureStack);
 
 const passed = { code: 0, report: { verdict: 'passed', healed: true } };
 
-test('the planned switchover: at most 2 s of outage, nothing lost, never two masters', async () => {
+test('a planned switchover has at most 2 s of downtime, no data loss and no split brain', async () => {
   const run = await drilled('redis-switchover');
   expect(run).toMatchObject(passed);
   const { outageMs, writes, twoPrimariesMs, leaderBefore, leaderAfter } = resultOf(run.report, 'redis');

@@ -6,7 +6,7 @@ import { changesSince } from './changes-since.ts';
 
 beforeAll(ensureStack);
 
-describe('on a stack that is degraded', () => {
+describe('on a degraded stack', () => {
   beforeAll(async () => {
     await (await containerOf('sentinel3')).stop();
   });
@@ -16,7 +16,7 @@ describe('on a stack that is degraded', () => {
     expect(await leftovers()).toEqual([]);
   });
 
-  test('what it concerns is not run: exit 2, with a sentence', async () => {
+  test('a drill on the degraded system is not run, and exits 2 with the reason', async () => {
     const begun = Math.floor(Date.now() / 1000) + 1;
     const [headless, dry] = await Promise.all([
       drill('redis-master-kill'),

@@ -8,7 +8,7 @@ import { changesSince } from './changes-since.ts';
 
 beforeAll(ensureStack);
 
-describe('on a stack that is well', () => {
+describe('on a healthy stack', () => {
   let begun: number;
   beforeEach(() => {
     begun = Math.floor(Date.now() / 1000) + 1;
@@ -35,14 +35,14 @@ describe('on a stack that is well', () => {
     ['a name that no drill has', ['redis-master-kil', '--yes'], /^[^\n]*redis-master-kil[^\n]*\n$/],
     ['no name', ['--yes'], /^[^\n]*which drill[^\n]*\n$/],
     ['a file that is not there', ['--file', 'nowhere.yaml', '--yes'], /^[^\n]*nowhere\.yaml[^\n]*\n$/],
-  ])('%s it is not run: one line, exit 64', async (_, words, says) => {
+  ])('%s: the drill is not run, and exits 64 with a one-line error', async (_, words, says) => {
     const { code, stdout, stderr } = await runCli(['drill', ...words, ...ours]);
     expect({ code, stdout }).toEqual({ code: 64, stdout: '' });
     expect(stderr).toMatch(says);
     expect(await changesSince(begun)).toEqual([]);
   });
 
-  test('a wrong name is answered with all that there are', async () => {
+  test('the error for an unknown name lists all drills', async () => {
     const { stderr } = await runCli(['drill', 'redis-master-kil', '--yes', ...ours]);
     for (const { id } of catalogue) expect(stderr).toContain(id);
   });

@@ -9,7 +9,7 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 import { progress } from '../screens/fake-drills.ts';
 import { viewOf } from '../screens/screen.ts';
 
-test('what can be broken is not known before it was looked at', async () => {
+test('plans are null until the first refresh', async () => {
   const drilling = { refresh: async () => {} } as unknown as Drilling;
   const open = async () => ({
     drilling,
@@ -25,7 +25,7 @@ test('what can be broken is not known before it was looked at', async () => {
   expect(drills.plans({ report, snapshot })).toEqual([]);
 });
 
-test('a drill that is done can be dismissed while its report is still being kept, one that runs can not', async () => {
+test('a finished drill can be dismissed while its report is being saved, but a running drill cannot', async () => {
   const kept = Promise.withResolvers<DrillReport>();
   let tell: (next: DrillProgress) => void = () => {};
   const run: Drilling['run'] = (_, { onProgress }) => {
@@ -51,7 +51,7 @@ test('a drill that is done can be dismissed while its report is still being kept
   expect(drills.progress.get()).toBeNull();
 });
 
-test('a drill is seen to run from the key on, before anything has been looked at', async () => {
+test('a drill reports the preparing stage immediately, before any member is queried', async () => {
   const state = mkdtempSync(join(tmpdir(), 'paws-top-drills-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const survey = () => Promise.reject(new Error('nobody answers'));

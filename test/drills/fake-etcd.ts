@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 export type FakeHttp = { readonly port: number; readonly asked: readonly { path: string; body: unknown }[] };
 type Answer = { readonly status?: number; readonly body: unknown };
 
-/** An HTTP server that answers JSON, or text; what `answer` leaves null is its own to write. Ends with the test. */
+/** Starts a JSON or text HTTP server for one test. If `answer` returns null, it must write the response itself. */
 export async function startHttp(
   answer: (path: string, body: unknown, response: ServerResponse, request: IncomingMessage) => Answer | null,
 ): Promise<FakeHttp> {
@@ -32,14 +32,14 @@ export async function startHttp(
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 type Key = { readonly value: string; readonly revision: number };
-/** What all members of a cluster hold: its revision, and keys in their order. */
+/** The state shared by a cluster's members: the revision, and the sorted keys. */
 type Store = { cluster: string; revision: number; keys: Map<string, Key> };
 
-/** A member of an etcd that holds Patroni's leader key at revision 100, and streams what it is told to. */
+/** Starts a fake etcd member that holds Patroni's leader key at revision 100, and streams the events a test emits. */
 export async function startEtcd({ at = '/service/paws/', store = storeOf(at) } = {}) {
   const streams = new Map<ServerResponse, (key: string) => boolean>();
   const watches: string[] = [];
-  /** What the next watches are told at once. */
+  /** Scripted responses that the next watches receive immediately. */
   const scripts: WatchScript[] = [];
   const header = () => ({ revision: String(store.revision), cluster_id: store.cluster });
   const comeTo = (revision: number) => {
@@ -68,17 +68,17 @@ export async function startEtcd({ at = '/service/paws/', store = storeOf(at) } =
   return {
     ...server,
     store,
-    /** Revisions from which a watch was asked for. */
+    /** The start revision of each requested watch. */
     watches: watches as readonly string[],
     streams: () => streams.size,
-    /** Of one revision; null deletes. */
+    /** Emits one revision's event to the open watches. A null value deletes the key. */
     say(key: string, value: string | null, revision: number): void {
       comeTo(revision);
       for (const [stream, covers] of streams) if (covers(key)) stream.write(lineOf(at + key, value, revision));
     },
-    /** The next watch of the leader key that is asked for is told this at once. */
+    /** Queues a response that the next watch of the leader key receives immediately. */
     onWatch: (script: WatchScript): void => void scripts.push(script),
-    /** Who holds the leader key from now on, since that revision. */
+    /** Sets the holder of the leader key, as of the given revision. */
     stands({ leader, revision }: { leader: string; revision: number }): void {
       store.keys.set(`${at}leader`, { value: leader, revision });
     },
@@ -89,10 +89,10 @@ export async function startEtcd({ at = '/service/paws/', store = storeOf(at) } =
 }
 
 type WatchScript = {
-  /** Of the store when it is asked for. */
+  /** The store's revision when the watch is requested. */
   readonly revision?: number;
   readonly events?: readonly (readonly [key: string, value: string | null, revision: number])[];
-  /** What is before has been compacted away. */
+  /** Revisions before this one have been compacted. */
   readonly compacted?: number;
 };
 
@@ -115,7 +115,7 @@ function isIn({ key, range_end: end }: Range, name: string): boolean {
 type Range = { readonly key: string; readonly range_end?: string };
 type RangeRequest = Range & { readonly limit?: string; readonly min_mod_revision?: string };
 
-/** `others`: what else is kept there, before Patroni's. */
+/** `others` is the number of unrelated keys that sort before Patroni's. */
 export const storeOf = (at = '/service/paws/', { revision = 100, others = 0, cluster = '1' } = {}): Store => ({
   cluster,
   revision,

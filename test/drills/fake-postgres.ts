@@ -1,17 +1,17 @@
 import type { Socket } from 'node:net';
 import { type FakeServer, startServer } from '../systems/fake-server.ts';
 
-/** What the server does with one statement. */
+/** The fake server's reply to one statement. */
 export type Told = {
   /** One row of text columns. */
   readonly row?: Readonly<Record<string, 't' | 'f'>>;
   readonly error?: { readonly severity?: string; readonly code: string; readonly text: string };
   readonly notice?: { readonly severity: string; readonly code: string; readonly text: string };
-  /** The connection ends instead of, or after, what is told. */
+  /** Close the connection instead of, or after, the reply. */
   readonly ends?: boolean;
 };
 
-/** A server that speaks enough of PostgreSQL's protocol 3 for statements one at a time; `refuses` at the start-up. */
+/** Starts a server with enough of PostgreSQL's protocol 3 for single statements. `refuses` can reject the startup. */
 export function startPostgres(
   answer: (sql: string) => Told | 'hangs',
   refuses: () => Told['error'] | null = () => null,
@@ -45,13 +45,13 @@ export function startPostgres(
         if (type === 'P') prepared.set(first, second); // Parse: name, text
         if (type === 'B') sql = prepared.get(second) ?? ''; // Bind: portal, name
         if (type === 'S') tell(socket, answer(sql));
-        if (type === 'Q') tell(socket, answer(first)); // without values or a name
+        if (type === 'Q') tell(socket, answer(first)); // simple query, without parameters or a name
       }
     });
   });
 }
 
-/** 80877103, by which a client asks for TLS. */
+/** The SSLRequest code, 80877103. */
 const sslRequest = '\x04\xd2\x16\x2f';
 
 function tell(socket: Socket, told: Told | 'hangs'): void {

@@ -1,11 +1,11 @@
 import type { Answer, LedgerStore, Line } from '../../source/systems/kit/drills/ledger-store.ts';
 
-/** A member of a store that is made up: what it claims, and what becomes of each write. Changed while it is written to. */
+/** A fake store member: whether it reports being writable, and how it answers writes. Tests may change it while it is in use. */
 export type FakeMember = {
   /** `hangs` never settles; an Error refuses the connection. */
   claims: boolean | Error | 'hangs';
   answers: (id: string) => Answer | Promise<Answer>;
-  /** In the order of arrival, with the connection each came by. */
+  /** The received writes, oldest first, each with the index of its connection. */
   readonly got: { readonly id: string; readonly connection: number }[];
   readonly checks: { count: number };
   readonly connections: { readonly dead: boolean; kill(): void }[];
@@ -18,7 +18,7 @@ export function fakeMember(claims: FakeMember['claims'], answers: FakeMember['an
   return { claims, answers, got: [], checks: { count: 0 }, connections: [] };
 }
 
-/** A store over such members; nothing is kept. */
+/** Creates a store over fake members. It persists nothing. */
 export function fakeStore(members: Readonly<Record<string, FakeMember>>, spread = false): LedgerStore {
   const nothing = async () => undefined;
   return {

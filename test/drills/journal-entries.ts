@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
 
-/** A state directory of its own for one test. */
+/** Returns an environment with a temporary state directory for one test. */
 export function ownState(): NodeJS.ProcessEnv {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-journal-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   return { ...process.env, XDG_STATE_HOME: folder };
 }
 
-/** A process that never was. */
+/** An owner whose process does not exist. */
 export const nobody = { pid: 2 ** 22 + 1, startedAt: 'never' };
 
 export function entryWith(parts: Partial<JournalEntry>): JournalEntry {

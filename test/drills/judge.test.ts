@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Evidence, judge, type Measurement } from '../../source/drills/judge.ts';
 
-/** A killed leader, replaced in time, nothing lost. */
+/** A killed leader that was replaced in time, without data loss. */
 const good: Measurement = {
   system: 'patroni',
   expects: { targetMs: 60_000, change: 'new-leader', loss: 'none', outage: 'expected' },
@@ -30,7 +30,7 @@ const expects = (change: Partial<Measurement['expects']>) => ({ expects: { ...go
 const wrote = (change: Partial<Measurement['writes']>) => ({ writes: { ...good.writes, ...change } });
 const times = (writableMs: number | null) => ({ phases: { ...good.phases, writableMs } });
 
-test('a recovery in time, as predicted and without loss passes, and the sentence has the figures', () => {
+test('a timely, predicted recovery without data loss passes, and the explanation includes the measurements', () => {
   expect(judge(evidence())).toEqual({
     verdict: 'passed',
     why: 'patroni writable after 20.6 s (target 60 s, predicted 18–24 s), no acknowledged write lost.',
@@ -66,7 +66,7 @@ test.each<[string, Evidence, string]>([
     }),
     'patroni: writes were to go on, but stopped for 1.4 s (at most 1 s)',
   ],
-])('a system that comes back %s fails', (_, input, failure) => {
+])('a system that recovers %s fails', (_, input, failure) => {
   const { verdict, why, systems } = judge(input);
   expect({ verdict, why, failures: systems[0]?.failures }).toEqual({
     verdict: 'failed',
@@ -75,17 +75,17 @@ test.each<[string, Evidence, string]>([
   });
 });
 
-test('what is not healed has failed, whatever was measured', () => {
+test('a drill that is not healed fails, regardless of the measurements', () => {
   expect(judge(evidence({}, { healed: false }))).toMatchObject({ verdict: 'failed', why: 'Not everything is healed.' });
 });
 
-test('unexpected ids fail even where losses are as configured', () => {
+test('unexpected ids fail the drill even if data loss is allowed', () => {
   expect(judge(evidence({ ...expects({ loss: 'as-configured' }), ...wrote({ unexpected: 2 }) })).verdict).toBe(
     'failed',
   );
 });
 
-test('a loss that the configuration allows passes, and the number and the durability are said', () => {
+test('data loss that the configuration allows passes, and the count and durability are reported', () => {
   const { verdict, why } = judge(
     evidence({
       ...expects({ loss: 'as-configured' }),
@@ -97,15 +97,18 @@ test('a loss that the configuration allows passes, and the number and the durabi
   expect(why).toContain('two members took writes for 9.6 s, 187 of 919 acknowledged writes lost (asynchronous)');
 });
 
-test.each([27_118, 12_000])('%i ms, outside the prediction, is no failure, but it is said', (writableMs) => {
-  const { verdict, why, systems } = judge(evidence(times(writableMs)));
-  expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside: false });
-  expect(why).toContain(
-    `patroni writable after ${(writableMs / 1000).toFixed(1)} s, predicted 18–24 s: either the stack or the model is wrong; `,
-  );
-});
+test.each([27_118, 12_000])(
+  'a recovery time of %i ms is reported as outside the prediction, but is not a failure',
+  (writableMs) => {
+    const { verdict, why, systems } = judge(evidence(times(writableMs)));
+    expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside: false });
+    expect(why).toContain(
+      `patroni writable after ${(writableMs / 1000).toFixed(1)} s, predicted 18–24 s: either the stack or the model is wrong; `,
+    );
+  },
+);
 
-test('where writes were to go on, a second late is as predicted, and more is not', () => {
+test('if no outage is predicted, a gap of up to a second matches the prediction and a longer one does not', () => {
   const goesOn = { predicted: { minMs: 0, maxMs: 0, boundMs: 0, why: '' }, ...expects({ change: 'either' }) };
   expect(judge(evidence({ ...goesOn, outageMs: 196 }))).toMatchObject({
     why: 'patroni: writes went on (longest gap 196 ms), no acknowledged write lost.',
@@ -123,31 +126,28 @@ test('where writes were to go on, a second late is as predicted, and more is not
 test.each([
   [3_199, true, 'writes stopped for 3.2 s at most, predicted up to 4 s, no'],
   [4_800, false, 'writes stopped for 4.8 s at most, predicted up to 4 s: either the stack or the model is wrong; no'],
-])(
-  'where writes stop and go on all the time, the longest gap of %i ms is what was predicted',
-  (outageMs, inside, said) => {
-    const lossy = {
-      ...expects({ change: 'same-leader' }),
-      predicted: { minMs: 0, maxMs: 4_000, boundMs: 3_000, why: '' },
-      leaderAfter: 'patroni2',
-      fitful: true,
-      outageMs,
-    };
-    const { verdict, why, systems } = judge(evidence({ ...lossy, ...times(20) }));
-    expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside });
-    expect(why).toBe(`patroni: ${said} acknowledged write lost.`);
-    expect(judge(evidence({ ...lossy, ...times(20), outageMs: 61_000 })).systems[0]?.failures).toEqual([
-      'patroni: writes stopped for 61.0 s, target 60 s',
-    ]);
-  },
-);
+])('with intermittent writes, the longest gap of %i ms is compared with the prediction', (outageMs, inside, said) => {
+  const lossy = {
+    ...expects({ change: 'same-leader' }),
+    predicted: { minMs: 0, maxMs: 4_000, boundMs: 3_000, why: '' },
+    leaderAfter: 'patroni2',
+    fitful: true,
+    outageMs,
+  };
+  const { verdict, why, systems } = judge(evidence({ ...lossy, ...times(20) }));
+  expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside });
+  expect(why).toBe(`patroni: ${said} acknowledged write lost.`);
+  expect(judge(evidence({ ...lossy, ...times(20), outageMs: 61_000 })).systems[0]?.failures).toEqual([
+    'patroni: writes stopped for 61.0 s, target 60 s',
+  ]);
+});
 
 const quorum = {
   ...expects({ outage: 'until-healed', change: 'either', targetMs: 20_000 }),
   predicted: { minMs: 15_000, maxMs: 22_000, boundMs: 22_000, why: '' },
   stopsByMs: 2_000,
 };
-test('what is to be out until it is healed passes when it was, and its target counts from the healing', () => {
+test('an expected outage until healing passes, and its target counts from the healing', () => {
   const run = { ...quorum, ...times(36_200), survivedMs: [-50, 900, 36_200] };
   const outside = judge(evidence(run, { healingMs: 15_000 }));
   expect(outside.systems[0]?.failures).toEqual(['patroni writable 21.2 s after the healing, target 20 s']);
@@ -158,7 +158,7 @@ test('what is to be out until it is healed passes when it was, and its target co
   });
 });
 
-test('a write that lasted before the healing is the outage that did not come about', () => {
+test('an expected outage fails if a write survived before the healing', () => {
   const { verdict, why } = judge(
     evidence({ ...quorum, survivedMs: [-50, 900, 3_100, 3_200, 15_000] }, { healingMs: 14_000 }),
   );
@@ -189,18 +189,18 @@ test.each<[string, Evidence, string]>([
     'healed before writes were bound',
   ],
   ['nothing was measured', evidence({}, { systems: [] }), 'Nothing was measured'],
-])('when %s, nothing is proved', (_, input, said) => {
+])('the drill is inconclusive when %s', (_, input, said) => {
   const { verdict, why } = judge(input);
   expect({ verdict, why }).toEqual({ verdict: 'inconclusive', why: expect.stringContaining(said) });
 });
 
-test('a certain failure outweighs what is not known, and both are said', () => {
+test('a definite failure takes precedence over missing data, and both are reported', () => {
   const { verdict, why } = judge(evidence({ ...wrote({ lost: null, unexpected: null }), ...times(70_000) }));
   expect(verdict).toBe('failed');
   expect(why).toMatch(/^patroni writable 70\.0 s after the fault, target 60 s\. .*nobody could read back/);
 });
 
-test('what stood in the way of a run is its reason', () => {
+test('unmet preconditions are the reason for a not-run verdict', () => {
   expect(judge(evidence({}, { missing: ['etcd3 is missing', 'Sentinel is in TILT.'] }))).toEqual({
     verdict: 'not-run',
     why: 'etcd3 is missing. Sentinel is in TILT.',

@@ -22,7 +22,7 @@ function ledgerOf(
 }
 
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
-/** Stops it, while its time goes on. */
+/** Stops the ledger while advancing the fake timers. */
 async function ended(ledger: Ledger): Promise<void> {
   const stopped = ledger.stop();
   await pass(300);
@@ -35,7 +35,7 @@ const outcomesOf = (ledger: Ledger, member: string) =>
     .map(({ outcome }) => outcome);
 const readOnly = { outcome: 'failed', why: 'READONLY', readOnly: true } as const;
 
-test('the member that takes writes gets one at each tick, the others none', async () => {
+test('the writable member gets one write per tick, and the others get none', async () => {
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
   const ended: string[] = [];
@@ -51,7 +51,7 @@ test('the member that takes writes gets one at each tick, the others none', asyn
   expect(ledger.counts().attempted).toBe(20);
 });
 
-test('an attempt is noted before it is sent', async () => {
+test('an attempt is recorded before it is sent', async () => {
   let noted: unknown;
   const a = fakeMember(true, (id) => {
     noted ??= ledger.attempts().find((attempt) => attempt.id === id && attempt.outcome === null);
@@ -79,7 +79,7 @@ test('a new primary is written to within two ticks', async () => {
   await ledger.stop();
 });
 
-test('a dead primary fails for sure until another acknowledges, and is no longer attempted then', async () => {
+test('writes to a dead primary count as failed until another member acknowledges, and then stop', async () => {
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
   ledger.start();
@@ -98,7 +98,7 @@ test('a dead primary fails for sure until another acknowledges, and is no longer
   await ledger.stop();
 });
 
-test('no answer within the deadline is indeterminate, and its connection is not used again', async () => {
+test('a write that times out is indeterminate, and its connection is not reused', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -115,7 +115,7 @@ test('no answer within the deadline is indeterminate, and its connection is not 
   await ledger.stop();
 });
 
-test('an answer after the deadline changes nothing', async () => {
+test('a response after the timeout is ignored', async () => {
   let answer: (value: typeof acked) => void = () => undefined;
   const a = fakeMember(true, () => new Promise((resolve) => (answer = resolve)));
   const ledger = ledgerOf({ a }, { most: 1 });
@@ -127,7 +127,7 @@ test('an answer after the deadline changes nothing', async () => {
   await ledger.stop();
 });
 
-test('a primary that hangs before anything was sent fails for sure', async () => {
+test('an attempt counts as failed if the primary hangs before the write is sent', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -140,7 +140,7 @@ test('a primary that hangs before anything was sent fails for sure', async () =>
   await ended(ledger);
 });
 
-test('a tick is skipped while an attempt is under way, and none is made up for', async () => {
+test('ticks are skipped while an attempt is in progress, and are not made up later', async () => {
   const a = fakeMember(true, () => new Promise((resolve) => setTimeout(() => resolve(acked), 120)));
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -151,7 +151,7 @@ test('a tick is skipped while an attempt is under way, and none is made up for',
   await ended(ledger);
 });
 
-test('a stalled process catches up with nothing', async () => {
+test('ticks missed during a process stall are not made up', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -166,7 +166,7 @@ test('a stalled process catches up with nothing', async () => {
   await ledger.stop();
 });
 
-test('a refusal that says read-only is believed: from then on it is only asked', async () => {
+test('after a read-only error, the member only gets writability checks', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -189,7 +189,7 @@ test('two members that both claim to be primary are both written to', async () =
   await ledger.stop();
 });
 
-test('an old primary is written to whatever it claims, patiently too, over a connection from before', async () => {
+test('an old primary is written to regardless of its role, including without a timeout on an earlier connection', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -211,7 +211,7 @@ test('an old primary is written to whatever it claims, patiently too, over a con
   await ledger.stop();
 });
 
-test('an old primary that is now a replica is still attempted', async () => {
+test('an old primary that is now a replica still gets write attempts', async () => {
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
   ledger.start();
@@ -232,7 +232,7 @@ test('an old primary that is now a replica is still attempted', async () => {
   await ledger.stop();
 });
 
-test('a primary that leaves every write hanging is not given one server process after the other', async () => {
+test('the ledger backs off from a primary on which every write hangs, to avoid exhausting its processes', async () => {
   const a = fakeMember(true, never);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -242,7 +242,7 @@ test('a primary that leaves every write hanging is not given one server process 
   await ledger.stop();
 });
 
-test('stopping gives what is under way its deadline, patient ones too, and then it is indeterminate', async () => {
+test('stopping waits one timeout for all pending writes, then marks them indeterminate', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
@@ -261,7 +261,7 @@ test('stopping gives what is under way its deadline, patient ones too, and then 
   expect(a.connections.every(({ dead }) => dead)).toBe(true);
 });
 
-test('it stops by itself at the most that are kept', async () => {
+test('the ledger stops when it reaches its attempt limit', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a }, { most: 7 });
   ledger.start();
@@ -270,7 +270,7 @@ test('it stops by itself at the most that are kept', async () => {
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test('where any member takes writes for all, they share the rate', async () => {
+test('if any member accepts writes, the members share the write rate', async () => {
   const members = { a: fakeMember(true), b: fakeMember(true), c: fakeMember(true) };
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
@@ -280,7 +280,7 @@ test('where any member takes writes for all, they share the rate', async () => {
   await ledger.stop();
 });
 
-test('where members share the rate, a dead one costs no tick and is taken up again when it is back', async () => {
+test('with a shared rate, a dead member costs no ticks and is used again once it is back', async () => {
   const members = { a: fakeMember(true), b: fakeMember(true), c: fakeMember(true) };
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
@@ -298,12 +298,12 @@ test('where members share the rate, a dead one costs no tick and is taken up aga
   await ledger.stop();
 });
 
-test('where any member takes writes, one that hangs does not keep the next from being tried', async () => {
+test('if any member accepts writes, a hanging write does not block the next one', async () => {
   const members = { a: fakeMember(true), b: fakeMember(true) };
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
   await pass(1010);
-  // Sent while nobody leads, they are never answered; what is sent afterwards is.
+  // Writes sent while there is no leader are never answered, but later ones are.
   members.a.answers = never;
   members.b.answers = never;
   await pass(100);
@@ -320,7 +320,7 @@ test('where any member takes writes, one that hangs does not keep the next from 
 describe('through a proxy', () => {
   const proxy = { spread: true, passes: true } as const;
 
-  test('that hangs until it knows where to, the first write is acknowledged within 200 ms of that', async () => {
+  test('that hangs until it has a backend, a write is acknowledged within 200 ms of recovery', async () => {
     const a = fakeMember(true);
     const ledger = ledgerOf({ a }, proxy);
     ledger.start();
@@ -332,12 +332,12 @@ describe('through a proxy', () => {
     a.claims = true;
     await pass(200);
     expect(ledger.counts().acked).toBeGreaterThan(before.acked);
-    expect(before.failed).toBeGreaterThan(10); // a client would have noticed all the time
+    expect(before.failed).toBeGreaterThan(10); // a client would have seen errors throughout
     await ended(ledger);
     expect(a.connections.filter(({ dead }) => !dead)).toHaveLength(1);
   });
 
-  test('that leads to who takes no writes, each attempt tries another connection', async () => {
+  test('that routes to a read-only server, each attempt uses a new connection', async () => {
     const a = fakeMember(true);
     const ledger = ledgerOf({ a }, proxy);
     ledger.start();
@@ -354,7 +354,7 @@ describe('through a proxy', () => {
     await ledger.stop();
   });
 
-  test('that takes its time to connect, one connection is kept once it stands', async () => {
+  test('that is slow to connect, one connection is kept once it is established', async () => {
     const a = fakeMember(true);
     const store = fakeStore({ a }, true);
     const connect = (name: string) => {

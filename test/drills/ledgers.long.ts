@@ -32,7 +32,7 @@ const expectedDurability: Readonly<Record<Taker, RegExp>> = {
   etcd: /^Raft majority, fsync$/,
 };
 
-/** What a command inside a member's container prints. */
+/** Returns the output of a command run in a member's container. */
 async function inside(member: string, ...argv: readonly string[]): Promise<string> {
   const container = access.find((way) => way.member.name === member)?.member.container;
   const id = (await engine.list()).find((entry) => entry.container.name === container)?.container.id ?? '';
@@ -44,7 +44,7 @@ async function inside(member: string, ...argv: readonly string[]): Promise<strin
 const psql = (member: string, query: string) =>
   inside(member, 'sh', '-c', `PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD exec psql -U postgres -Atc "$1"`, 'sh', query);
 
-/** What the system itself says is there of a run; empty: nothing. */
+/** Queries the system directly for a run's remaining data. Empty if there is none. */
 const leftOf: Readonly<Record<Taker, (run: string, member: string) => Promise<string>>> = {
   patroni: (run, member) => psql(member, markersSql(`ledger:${run}`)),
   redis: (run, member) => {
@@ -55,7 +55,7 @@ const leftOf: Readonly<Record<Taker, (run: string, member: string) => Promise<st
 };
 
 test.each(['patroni', 'redis', 'etcd'] as const)(
-  '%s: what is acknowledged is read back, and nothing is left behind',
+  '%s: acknowledged writes are read back, and cleanup leaves nothing behind',
   async (system) => {
     const run = `real${Date.now().toString(36)}`;
     const ledger = await openLedger(system, { access, run, perSecond: 20, deadlineMs: 5000, most: 1000 });
@@ -86,10 +86,13 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
   },
 );
 
-test.each(['patroni', 'redis'] as const)('%s: a member that is not the primary is not read from', async (system) => {
-  const ledger = await openLedger(system, { access, run: 'nobody', perSecond: 20, deadlineMs: 1000, most: 10 });
-  onTestFinished(() => ledger.close());
-  const primary = await primaryOf[system]();
-  const other = access.find(({ member }) => member.system === system && member.name !== primary)?.member.name ?? '';
-  await expect(ledger.read(other)).rejects.toMatchObject({ kind: 'rejected' });
-});
+test.each(['patroni', 'redis'] as const)(
+  '%s: reading from a member that is not the primary is rejected',
+  async (system) => {
+    const ledger = await openLedger(system, { access, run: 'nobody', perSecond: 20, deadlineMs: 1000, most: 10 });
+    onTestFinished(() => ledger.close());
+    const primary = await primaryOf[system]();
+    const other = access.find(({ member }) => member.system === system && member.name !== primary)?.member.name ?? '';
+    await expect(ledger.read(other)).rejects.toMatchObject({ kind: 'rejected' });
+  },
+);

@@ -1,6 +1,6 @@
 /**
- * Run by lock.test.ts in several processes: once told on stdin, takes the lock at argv[2] as often and as fast as it can,
- * without a pause that would keep them apart, and notes each stay in argv[3].
+ * Run by lock.test.ts in several processes. After a signal on stdin, acquires the lock at argv[2] repeatedly, with no
+ * pause that would reduce contention, and logs each entry and exit to argv[3].
  */
 import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';

@@ -42,7 +42,7 @@ describe('a commit that waits for a standby that never confirms', () => {
   const oneWaits = () =>
     eventually(async () => ((await postgres.ask(`select count(*) ${waiting}`)) === '1' ? true : null), 10_000);
 
-  test('psql takes it for done when the wait is cancelled', async () => {
+  test('looks successful to psql when the wait is cancelled', async () => {
     await postgres.ask('create table if not exists plain (id text)');
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
@@ -55,7 +55,7 @@ describe('a commit that waits for a standby that never confirms', () => {
   test.each([
     ['cancelled', 'pg_cancel_backend', /canceling wait for synchronous replication/],
     ['ended with its session', 'pg_terminate_backend', /terminat/],
-  ])('is indeterminate when the wait is %s, and not acknowledged', async (_, call, why) => {
+  ])('is indeterminate, not acknowledged, when the wait is %s', async (_, call, why) => {
     const run = `${call.replaceAll('_', '')}${Date.now().toString(36)}`;
     const ledger = await writing([postgres.access], run, { deadlineMs: 8000 });
     const from = ledger.attempts()[0]?.sentAt ?? 0;
@@ -68,7 +68,7 @@ describe('a commit that waits for a standby that never confirms', () => {
     expect(hung).toMatchObject({ outcome: 'indeterminate', why: expect.stringMatching(why) });
     expect(ledger.counts()).toMatchObject({ indeterminate: 1, failed: 0 });
 
-    // No standby ever confirmed it; Postgres has it here all the same.
+    // No standby confirmed the commit, but PostgreSQL has it locally.
     await oneWaits();
     await waitFor('');
     await acksOn(ledger, ledger.counts().acked + 5);
@@ -81,12 +81,12 @@ describe('a commit that waits for a standby that never confirms', () => {
     expect(await postgres.ask(markersSql(`ledger:${run}`))).toBe('');
   });
 
-  test('is indeterminate at our own deadline, which cancels nothing', async () => {
+  test('is indeterminate after the ledger’s timeout, which does not cancel it', async () => {
     const ledger = await writing([postgres.access], 'deadline', { deadlineMs: 500 });
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
     await eventually(() => (ledger.counts().indeterminate >= 2 ? true : null), 10_000);
-    // What was given up still waits: no standby confirmed it, and nobody was told otherwise.
+    // The timed-out commits are still waiting: no standby confirmed them, and no client got a result.
     expect(Number(await postgres.ask(`select count(*) ${waiting}`))).toBeGreaterThanOrEqual(2);
     expect(ledger.counts().failed).toBe(0);
     await waitFor('');
@@ -94,7 +94,7 @@ describe('a commit that waits for a standby that never confirms', () => {
     await ledger.clean();
   });
 
-  test('is what the durability tells of', async () => {
+  test('is reflected in the reported durability', async () => {
     const ledger = await openLedger('patroni', {
       access: [postgres.access],
       run: 'x',
@@ -109,7 +109,7 @@ describe('a commit that waits for a standby that never confirms', () => {
   });
 });
 
-test('without synchronous replication, what was acknowledged after replication was cut is lost, id by id', async () => {
+test('without synchronous replication, writes acknowledged after replication was cut are reported as lost, by id', async () => {
   const old = await throwAwayPostgres('pg1');
   const standby = await throwAwayPostgres('pg2', old);
   await eventually(
@@ -150,11 +150,11 @@ test('without synchronous replication, what was acknowledged after replication w
   expect(afterCut.every(({ id }) => lost.has(id))).toBe(true);
   expect(told.writes).toMatchObject({ lost: told.lost.length, unexpected: 0 });
   expect(told.lost.every(({ member, ackedAt }) => member === 'pg1' && ackedAt <= to)).toBe(true);
-  // The outage began with the cut, not with the kill: what was acknowledged in between did not last.
+  // The outage began with the cut, not the kill, because the writes acknowledged in between were lost.
   expect(told.outageMs).toBeGreaterThan(injectedAt - cutAt);
 });
 
-test('a paused primary acknowledges to a patient client when it goes on, and to no other', async () => {
+test('when a paused primary resumes, it acknowledges only the write that had no timeout', async () => {
   const postgres = await throwAwayPostgres('frozen');
   const ledger = await writing([postgres.access], 'frozen', { deadlineMs: 1_000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
@@ -162,14 +162,14 @@ test('a paused primary acknowledges to a patient client when it goes on, and to 
   const acked = ledger.counts().acked;
   await acksOn(ledger, acked + 5);
   await postgres.pause();
-  onTestFinished(() => postgres.unpause().catch(() => undefined)); // when it did not come so far
+  onTestFinished(() => postgres.unpause().catch(() => undefined)); // in case the test fails before unpausing
   const pausedAt = performance.now();
   await eventually(() => (ledger.counts().failed >= 3 ? true : null), 20_000);
   const [patient, ...others] = ledger
     .attempts()
     .filter(({ outcome, sentAt }) => outcome === null && sentAt < pausedAt + 400);
   expect(others).toEqual([]);
-  // One was sent over the usual connection; what came after could not even connect.
+  // One write was sent on the regular connection; later ones could not even connect.
   expect(ledger.counts().indeterminate).toBe(1);
   await postgres.unpause();
   const zombie = await eventually(() => (patient?.outcome === null ? null : (patient ?? null)), 5000);
@@ -186,7 +186,7 @@ test('a paused primary acknowledges to a patient client when it goes on, and to 
   expect(told.outageMs).toBeGreaterThan(1000);
 });
 
-test('two masters: what the old one acknowledges beside the new one is lost, id by id', async () => {
+test('in a Redis split brain, writes acknowledged by the old master are reported as lost, by id', async () => {
   const old = await throwAwayRedis('redis1');
   const replica = await throwAwayRedis('redis2', old);
   await eventually(
@@ -220,7 +220,8 @@ test('two masters: what the old one acknowledges beside the new one is lost, id 
   expect(told.twoPrimariesMs).toBeGreaterThan(1000);
   expect(told.writes).toMatchObject({ lost: lost.size, unexpected: 0 });
   expect(told.writes.viaOldPrimary.acked).toBeGreaterThanOrEqual(lost.size);
-  // The new one took writes nearly at once: the old one's were no availability, and the outage is short all the same.
+  // The old master's writes do not count as availability, but the outage is short because the new master took over at
+  // once.
   expect(told.outageMs).toBeLessThan(1500);
   await ledger.clean();
   expect(await replica.ask('exists', 'paws-top:ledger:two')).toBe('0');

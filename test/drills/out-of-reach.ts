@@ -2,7 +2,7 @@ import { expect, onTestFinished } from 'vitest';
 import { drill, resultOf, startDrill } from '../helpers/drill.ts';
 import { within } from '../helpers/within.ts';
 
-/** A drill after which the old leader lives on where nobody reaches it; a second one is refused meanwhile. */
+/** Runs a drill that leaves the old leader alive but unreachable, and checks that a second drill is refused meanwhile. */
 export async function expectReplaced(id: 'patroni-leader-pause' | 'patroni-leader-partition'): Promise<void> {
   const first = startDrill([id, '--yes', '--json']);
   onTestFinished(() => first.end(), 60_000);
@@ -20,7 +20,7 @@ export async function expectReplaced(id: 'patroni-leader-pause' | 'patroni-leade
   expect(attempted).toBeGreaterThan(0);
   expect(acked + failed + indeterminate).toBe(attempted);
   expect(failed + indeterminate).toBeGreaterThan(0);
-  // Commits wait for standbys that are out of reach, but for what was on its way just then.
+  // Commits wait for the unreachable standbys, so only writes already in flight are acknowledged.
   expect(acked).toBeLessThanOrEqual(2);
   within(phases.writableMs, 28_000);
 }

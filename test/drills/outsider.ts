@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { containerOf, docker, eventually } from '../helpers/stack.ts';
 
 const script = readFileSync(join(import.meta.dirname, 'outsider.sh'), 'utf8');
-/** Through a proxy: its address and port. */
+/** The address and port of a proxy to write through. */
 type Door = { readonly host: string; readonly port: number };
 
 export type Outsider = {
-  /** Ends it; the times (epoch ms) of all its acknowledged inserts, in order. */
+  /** Stops the client and returns the sorted times (epoch ms) of its acknowledged inserts. */
   stop(): Promise<readonly number[]>;
-  /** Removes it, whatever has become of it. */
+  /** Removes the client's container, whatever its state. */
   remove(): Promise<void>;
 };
 
-/** Somebody in a container of their own who writes to Postgres, and knows three addresses and a password. */
+/** Starts an independent client in its own container, which writes to PostgreSQL knowing only three addresses and a password. */
 export async function callOutsider(door?: Door): Promise<Outsider> {
   const name = `paws-top-outsider${door?.port ?? ''}`;
   const members = await Promise.all(
@@ -25,7 +25,7 @@ export async function callOutsider(door?: Door): Promise<Outsider> {
     (first?.Config.Env ?? []).map((text) => text.split(/=(.*)/s).slice(0, 2) as [string, string]),
   );
   const remove = () => removeContainer(name);
-  await remove(); // of a run that was interrupted
+  await remove(); // left over from an interrupted run
   const container = await docker.createContainer({
     name,
     Image: 'paws-top/patroni:latest',
@@ -68,7 +68,7 @@ async function removeContainer(name: string): Promise<void> {
     });
 }
 
-/** The longest time without an acknowledgement that ended after `since`, ms. */
+/** Returns the longest gap between acknowledgements that ended after `since`, in ms. */
 export function longestGap(acks: readonly number[], since: number): number {
   const gaps = acks.map((at, index) => ({ at, ms: at - (acks[index - 1] ?? at) })).filter(({ at }) => at >= since);
   return Math.max(0, ...gaps.map(({ ms }) => ms));

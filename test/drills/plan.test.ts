@@ -9,7 +9,7 @@ import { drillCalled, facts, planOf, seenAs, seenWith, settingPatroni } from './
 
 const namesOf = (selector: Selector, seen = seenWith()) => targetsOf(selector, seen).map((target) => target.name);
 
-describe('who is meant', () => {
+describe('target selection', () => {
   test.each<[Selector, string[]]>([
     ['patroni.leader', ['patroni2']],
     ['patroni.sync_standby', ['patroni1']],
@@ -26,18 +26,18 @@ describe('who is meant', () => {
     expect(namesOf(selector)).toEqual(names);
   });
 
-  test('with the container behind it', () => {
+  test('includes the member’s container', () => {
     expect(targetsOf('redis.master', seenWith())).toEqual([
       { name: 'redis1', system: 'redis', container: 'paws-redis1-1', containerId: h.container('redis1', 'redis').id },
     ]);
   });
 
-  test('who does not answer is not the first Sentinel, and no follower', () => {
+  test('skips unresponsive members when choosing a Sentinel or a follower', () => {
     const seen = seenWith(h.stopped('sentinel1'), h.stopped('etcd1'));
     expect([...namesOf('sentinel.any', seen), ...namesOf('etcd.follower', seen)]).toEqual(['sentinel2', 'etcd3']);
   });
 
-  test('of four etcds two are enough to lose the quorum, of five it takes three', () => {
+  test('picks two of four etcd members, or three of five, to lose the quorum', () => {
     const sized = (etcd: number) => namesOf('etcd.majority', seenAs(h.healthySnapshot({}, { etcd })));
     expect([sized(4), sized(5)]).toEqual([
       ['etcd2', 'etcd1'],
@@ -45,54 +45,54 @@ describe('who is meant', () => {
     ]);
   });
 
-  test('a replica is one that no commit waits for: in quorum mode any of several, else none but the free ones', () => {
+  test('picks a replica that commits do not wait for, which in quorum mode can be any of several standbys', () => {
     const quorum = seenAs(h.healthySnapshot({}, { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] }));
     const both = seenAs(h.healthySnapshot({}, { syncStandbys: ['patroni1', 'patroni3'] }));
     expect([namesOf('patroni.replica', quorum), namesOf('patroni.replica', both)]).toEqual([['patroni3'], []]);
   });
 });
 
-describe('what a person types', () => {
-  test('the target, the drill where there are several, the host of a remote engine', () => {
+describe('the confirmation text', () => {
+  test('is the target, the drill id if there are several targets, or the host of a remote engine', () => {
     expect(planOf('patroni-leader-kill').confirm).toBe('patroni2');
     expect(planOf('etcd-quorum-loss').confirm).toBe('etcd-quorum-loss');
     expect(planOf('cascade').confirm).toBe('cascade');
     expect(planOf('redis-failover', seenWith(), { remote: 'build.example' }).confirm).toBe('build.example');
   });
 
-  test('two faults at one member are one target', () => {
+  test('treats two faults on one member as one target', () => {
     expect(planOf('slow-network', seenWith(), { netem: false }).confirm).toBe('patroni1');
   });
 });
 
-test('the tolerance of every system that is there', () => {
+test('a plan has the tolerance of every system in the stack', () => {
   expect(planOf('cascade').tolerance).toEqual({ etcd: 1, patroni: 1, redis: 2, sentinel: 1 });
   expect(planOf('etcd-leader-kill', seenAs(h.healthySnapshot({ patroni: null }))).tolerance).not.toHaveProperty(
     'patroni',
   );
 });
 
-describe('a drill is fitted to the stack', () => {
-  test('without synchronous replication a loss may be as configured', () => {
+describe('a drill is adapted to the stack', () => {
+  test('data loss is allowed without synchronous replication', () => {
     const off = seenAs(h.healthySnapshot({}, { syncMode: 'off', syncStandbys: [] }));
     expect(planOf('patroni-leader-kill', off).drill.expects.patroni?.loss).toBe('as-configured');
     expect(planOf('patroni-leader-kill').drill.expects.patroni?.loss).toBe('none');
   });
 
-  test('a system that is not there is not watched', () => {
+  test('a system that the stack lacks is not measured', () => {
     expect(Object.keys(planOf('etcd-leader-kill', seenAs(h.healthySnapshot({ patroni: null }))).drill.expects)).toEqual(
       ['etcd'],
     );
   });
 
-  test('without netem the slow network loses packets and is narrow instead, and says so', () => {
+  test('without netem, slow-network uses packet loss and a rate limit instead, and its description explains that', () => {
     const { drill, missing } = planOf('slow-network', seenWith(), { netem: false });
     expect(drill.breaks.map(({ fault }) => fault.kind)).toEqual(['loss', 'rate']);
     expect(drill.does).toMatch(/cannot delay packets/);
     expect(missing).toEqual([]);
   });
 
-  test('a drill that was fitted fits: planned again it is the same', () => {
+  test('planning an adapted drill again gives the same plan', () => {
     const off = seenAs(h.healthySnapshot({}, { syncMode: 'off', syncStandbys: [] }));
     for (const seen of [seenWith(), off, seenWith(...settingPatroni({ failsafe: true }))]) {
       for (const drill of catalogue) {
@@ -102,13 +102,13 @@ describe('a drill is fitted to the stack', () => {
     }
   });
 
-  test('without a sync standby the leader is made slow', () => {
+  test('without a sync standby, slow-network targets the leader', () => {
     const off = seenAs(h.healthySnapshot({}, { syncMode: 'off', syncStandbys: [] }));
     expect(planOf('slow-network', off).confirm).toBe('patroni2');
     expect(planOf('slow-network', off).drill.does).toMatch(/the leader/);
   });
 
-  test('in failsafe mode Patroni is to keep its leader while etcd is away', () => {
+  test('in failsafe mode, Patroni is expected to keep its leader while etcd is down', () => {
     const seen = seenWith(...settingPatroni({ failsafe: true }));
     expect(planOf('etcd-quorum-loss', seen).drill.expects.patroni).toMatchObject({
       outage: 'none',
@@ -116,13 +116,13 @@ describe('a drill is fitted to the stack', () => {
     });
   });
 
-  test('where a crash may take no time at all it is a failover', () => {
+  test('with a primary start timeout of 0, a crash is expected to cause a failover', () => {
     const seen = seenWith(...settingPatroni({ primaryStartTimeoutMs: 0 }));
     expect(planOf('patroni-postgres-crash', seen).drill.expects.patroni?.change).toBe('new-leader');
   });
 });
 
-describe('what stands in the way', () => {
+describe('a drill is blocked by', () => {
   const missing = (id: string, ...modifiers: h.Modifier[]) => planOf(id, seenWith(...modifiers)).missing;
   const entry: JournalEntry = {
     schema: 1,
@@ -137,14 +137,14 @@ describe('what stands in the way', () => {
     owner: { pid: 1, startedAt: '' },
   };
 
-  test('nothing, on a healthy stack, for every drill', () => {
+  test('nothing on a healthy stack', () => {
     const seen = seenWith();
     for (const id of ['patroni-leader-kill', 'redis-switchover', 'etcd-quorum-loss', 'cascade', 'slow-network']) {
       expect(planOf(id, seen).missing).toEqual([]);
     }
   });
 
-  test('a system that is not ok, with its reason; others do not matter', () => {
+  test('an involved system that is not ok, but not by an unrelated one', () => {
     const said = [
       'Patroni is degraded (patroni3 (replica) is stopped (exit 137); the cluster still tolerates 1 more): wait until it is ok',
     ];
@@ -152,7 +152,7 @@ describe('what stands in the way', () => {
     expect(missing('redis-master-kill', h.stopped('patroni3'))).toEqual([]);
   });
 
-  test('etcd, for a failover of Patroni', () => {
+  test('a degraded etcd, if Patroni has to fail over', () => {
     expect(missing('patroni-leader-kill', h.stopped('etcd1'))).toEqual([expect.stringMatching(/^etcd is degraded /)]);
   });
 
@@ -164,7 +164,7 @@ describe('what stands in the way', () => {
     expect(missing('patroni-leader-kill', tilt)).toEqual([]);
   });
 
-  test('Patroni in maintenance mode, or with a switchover to come', () => {
+  test('Patroni in maintenance mode, or a scheduled switchover', () => {
     const all = ['patroni1', 'patroni2', 'patroni3'];
     const paused = all.map((name) =>
       h.claiming('patroni', name, (claim) => ({
@@ -188,13 +188,13 @@ describe('what stands in the way', () => {
     );
   });
 
-  test('a member that has not answered just now', () => {
+  test('a member that missed the latest poll', () => {
     expect(missing('redis-failover', h.silent('redis2', 2000))).toEqual([
       expect.stringMatching(/^Redis is degraded \(redis2 \(replica\) has not answered for 2 s;/),
     ]);
   });
 
-  test('an engine that is away', () => {
+  test('an unreachable engine', () => {
     expect(missing('redis-failover', h.engineLost(1000))).toContain(
       'the container engine does not answer: wait until it is connected again',
     );
@@ -206,7 +206,7 @@ describe('what stands in the way', () => {
     ]);
   });
 
-  test('another process that breaks the stack', () => {
+  test('another process that is running a drill or an action', () => {
     expect(planOf('cascade', seenWith(), { running: { pid: 71, drill: 'redis-failover' } }).missing).toEqual([
       'process 71 is running the drill redis-failover: wait until it is done',
     ]);
@@ -215,7 +215,7 @@ describe('what stands in the way', () => {
     ]);
   });
 
-  test('a container that does not run', () => {
+  test('a target container that is not running', () => {
     const drill = {
       ...drillCalled('network-loss'),
       breaks: [{ fault: { kind: 'kill' }, target: { member: 'redis3' } }],
@@ -225,14 +225,14 @@ describe('what stands in the way', () => {
     );
   });
 
-  test('more than may be lost, unless that is the point', () => {
+  test('faults beyond the tolerance, unless the drill allows that', () => {
     const majority = [{ fault: { kind: 'kill' }, target: 'etcd.majority' }] as const;
     const drill = { ...drillCalled('etcd-leader-kill'), breaks: majority };
     expect(planDrill(drill, seenWith(), facts).missing).toEqual(['etcd can lose 1 member at once, and this takes 2']);
     expect(planDrill({ ...drill, beyondTolerance: true }, seenWith(), facts).missing).toEqual([]);
   });
 
-  test('the only member of a small stack', () => {
+  test('a small stack that has no member to spare', () => {
     const small = seenAs(h.healthySnapshot({ profile: 'minimal' }));
     expect(planOf('patroni-leader-kill', small).missing).toEqual([
       'Patroni cannot lose a member now: it needs more of them, or all of them back',
@@ -246,18 +246,18 @@ describe('what stands in the way', () => {
     ['redis-failover', { redis: 1 }, 'no Redis member is there to take over: start another one'],
     ['redis-switchover', { redis: 1 }, 'no Redis member is there to take over: start another one'],
     ['etcd-move-leader', { etcd: 1, etcdLeader: 'etcd1' }, 'no etcd member is there to take over: start another one'],
-  ])('%s with nobody to hand over to', (id, shape, sentence) => {
+  ])('the lack of a failover candidate, for %s', (id, shape, sentence) => {
     expect(planOf(id, seenAs(h.healthySnapshot({}, shape))).missing).toContain(sentence);
   });
 
-  test('a role that nobody has', () => {
+  test('a role that no member has', () => {
     const off = seenAs(h.healthySnapshot({}, { syncMode: 'off', syncStandbys: [] }));
     expect(planOf('patroni-standby-kill', off).missing).toEqual([
       'Patroni has no sync standby: wait until it has named one, or turn synchronous_mode on',
     ]);
   });
 
-  test('netem that is missing, or not looked for yet, where packets are to be delayed', () => {
+  test('missing or unchecked netem support, if the drill delays packets', () => {
     const delay = { fault: { kind: 'delay', ms: 50, jitterMs: 0 }, target: 'redis.replica' } as const;
     const drill = { ...drillCalled('sentinel-kill'), breaks: [delay] };
     expect(planDrill(drill, seenWith(), { ...facts, netem: false }).missing).toEqual([
@@ -268,14 +268,14 @@ describe('what stands in the way', () => {
   });
 });
 
-describe('how long it is held and guarded', () => {
+describe('hold time and watchdog deadline', () => {
   const timesOf = (drill: Drill, seen = seenWith()) => {
     const plan = planDrill(drill, seen, facts);
     return [holdDownMs(plan), deadlineMs(plan)];
   };
   const kill = drillCalled('patroni-leader-kill');
 
-  test('a kill is held until the target, and the watchdog comes 30 s later', () => {
+  test('a kill is held until the recovery target, and the watchdog deadline is 30 s later', () => {
     expect(timesOf(kill)).toEqual([60_000, 90_000]);
     expect(timesOf(drillCalled('redis-master-kill'))).toEqual([30_000, 60_000]);
   });
@@ -288,13 +288,13 @@ describe('how long it is held and guarded', () => {
     expect(timesOf(switchover)[1]).toBeGreaterThan(120_000);
   });
 
-  test('the target is not awaited where only the healing brings writes back', () => {
+  test('the hold ignores the target if writes can only resume after healing', () => {
     expect(timesOf({ ...drillCalled('etcd-quorum-loss'), hold: 'recovered' })[0]).toBe(25_000);
     const both = [kill.breaks[0], { fault: { kind: 'kill' }, target: 'etcd.majority' }] as Drill['breaks'];
     expect(timesOf({ ...kill, breaks: both })[0]).toBe(25_000);
   });
 
-  test('the dead-man comes after what was to be held was mended, and 30 s', () => {
+  test('the watchdog deadline is at least 30 s after the hold ends', () => {
     const plan = planOf('etcd-quorum-loss');
     expect(holdDownMs(plan)).toBe(30_000);
     expect(deadlineMs(plan)).toBeGreaterThanOrEqual(30_000 + 30_000);

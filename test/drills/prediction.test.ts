@@ -12,7 +12,7 @@ function predicted(id: string, system: Measured, seen = seenWith(), known: Parti
   return prediction;
 }
 
-/** The prediction for Patroni when these things break at once. */
+/** Returns the prediction for Patroni when these faults are injected at once. */
 function breaking(breaks: readonly Break[], seen = seenWith()): Prediction {
   const drill = { ...drillCalled('patroni-leader-kill'), breaks };
   const prediction = planDrill(drill, seen, facts).predictions.patroni;
@@ -22,7 +22,7 @@ function breaking(breaks: readonly Break[], seen = seenWith()): Prediction {
 
 const within = ({ minMs, maxMs }: Prediction, ...times: number[]) => times.filter((ms) => ms < minMs || ms > maxMs);
 
-describe('what was measured on this stack lies inside, and not for want of narrowness', () => {
+describe('predictions are narrow and contain the times measured on this stack', () => {
   test.each<[string, Measured, number[], number]>([
     ['patroni-leader-kill', 'patroni', [19_000, 20_600, 22_000], 7000],
     ['patroni-leader-pause', 'patroni', [19_000, 22_000, 24_500], 7000],
@@ -37,7 +37,7 @@ describe('what was measured on this stack lies inside, and not for want of narro
   });
 });
 
-test('the reason is told in words and figures', () => {
+test('a prediction explains its reasoning, with numbers', () => {
   expect(predicted('patroni-leader-kill', 'patroni').why).toBe(
     'the lease of 20 s is renewed every 2 s, so it ends 18–20 s after the kill; etcd notices that within 0.5 s; up to 2 s to ask the dead leader for its state; 0.5–2 s to promote',
   );
@@ -47,13 +47,13 @@ test('the reason is told in words and figures', () => {
   expect(predicted('etcd-quorum-loss', 'patroni').why).toMatch(/goes read-only within 14.7 s; it is left so for 30 s/);
 });
 
-describe('the live configuration decides', () => {
-  test('Patroni: the lease', () => {
+describe('predictions follow the live configuration', () => {
+  test('Patroni: the lease TTL', () => {
     const slow = seenWith(...settingPatroni({ ttlMs: 30_000, loopWaitMs: 10_000, retryTimeoutMs: 10_000 }));
     expect(predicted('patroni-leader-kill', 'patroni', slow)).toMatchObject({ minMs: 20_500, boundMs: 34_500 });
   });
 
-  test('Patroni that does not tell its settings: its defaults, which is said', () => {
+  test('Patroni: the defaults if it reports no settings, with a note about that', () => {
     const unset = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
       h.claiming('patroni', name, () => ({ settings: null })),
     );
@@ -64,7 +64,7 @@ describe('the live configuration decides', () => {
     });
   });
 
-  test('what is left of the lease makes it narrower, unless it is about to be renewed', () => {
+  test('the remaining lease time narrows the prediction, unless the lease is about to be renewed', () => {
     const slow = seenWith(...settingPatroni({ ttlMs: 30_000, loopWaitMs: 10_000 }));
     const left = (leaseLeftMs: number) => {
       const { minMs, boundMs } = predicted('patroni-leader-kill', 'patroni', slow, { leaseLeftMs });
@@ -80,27 +80,27 @@ describe('the live configuration decides', () => {
     expect(predicted('redis-master-kill', 'redis', slow)).toMatchObject({ minMs: 30_000, boundMs: 32_200 });
   });
 
-  test('etcd: its election timeout', () => {
+  test('etcd: the election timeout', () => {
     const slow = predicted('etcd-leader-kill', 'etcd', seenWith(), { etcdElectionMs: 5000 });
     expect(slow).toMatchObject({ minMs: 4500, boundMs: 10_500 });
   });
 });
 
 describe('Patroni', () => {
-  test('in order there is no lease to wait for', () => {
+  test('a graceful handover does not wait for the lease', () => {
     for (const id of ['patroni-leader-stop', 'patroni-switchover', 'patroni-failover']) {
       expect(predicted(id, 'patroni')).toMatchObject({ minMs: 300, maxMs: 6000 });
     }
   });
 
-  test('with the etcd leader gone too the lease begins anew', () => {
+  test('the lease restarts if the etcd leader is killed too', () => {
     const both = predicted('cascade', 'patroni');
     expect(both.minMs).toBeGreaterThan(h.patroniSettings.ttlMs);
     expect(both.boundMs).toBe(28_000);
     expect(both.why).toMatch(/gives the lease its whole 20 s again/);
   });
 
-  test('a crash is mended in place, sooner than a lease ends', () => {
+  test('a crash is recovered in place, faster than a lease expires', () => {
     const prediction = predicted('patroni-postgres-crash', 'patroni');
     expect(prediction.maxMs).toBeLessThan(10_000);
     expect(prediction.why).toMatch(/in place/);
@@ -112,7 +112,7 @@ describe('Patroni', () => {
     expect(never.why).toMatch(/hands over/);
   });
 
-  test('writes go on without a replica, without a Sentinel and without a follower', () => {
+  test('writes continue after losing a replica, a Sentinel or an etcd member', () => {
     const goesOn = { minMs: 0, maxMs: 0, boundMs: 0 };
     expect(predicted('patroni-replica-kill', 'patroni')).toMatchObject(goesOn);
     expect(predicted('etcd-follower-kill', 'patroni')).toMatchObject(goesOn);
@@ -120,13 +120,13 @@ describe('Patroni', () => {
     expect(predicted('sentinel-kill', 'redis')).toMatchObject(goesOn);
   });
 
-  test('commits wait for a killed sync standby one loop, for a frozen one until its own lease ends', () => {
+  test('commits wait one loop for a killed sync standby, and for a paused one until its lease expires', () => {
     expect(predicted('patroni-standby-kill', 'patroni')).toMatchObject({ minMs: 0, boundMs: 3000 });
     const frozen = breaking([{ fault: { kind: 'pause' }, target: 'patroni.sync_standby' }]);
     expect(frozen).toMatchObject({ minMs: 18_000, boundMs: 23_500 });
   });
 
-  test('a quorum of standbys that stands waits for none of them', () => {
+  test('commits do not wait while a quorum of standbys remains', () => {
     const shape = { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] } as const;
     const quorum = seenAs(h.healthySnapshot({}, shape));
     expect(breaking([{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }], quorum)).toMatchObject({
@@ -135,20 +135,20 @@ describe('Patroni', () => {
     });
   });
 
-  test('without etcd nobody writes until it is mended, unless failsafe mode holds', () => {
+  test('without etcd, writes are blocked until healing, unless failsafe mode is on', () => {
     const lost = predicted('etcd-quorum-loss', 'patroni');
     expect(lost.minMs).toBeGreaterThanOrEqual(25_000);
     expect(predicted('etcd-quorum-loss', 'patroni', seenWith(...settingPatroni({ failsafe: true }))).maxMs).toBe(0);
   });
 
-  test('cut from the other databases alone it keeps its lease', () => {
+  test('a partitioned leader keeps its lease as long as it can reach etcd', () => {
     const cut = (from: 'all' | readonly ['redis'] | readonly ['etcd']) =>
       breaking([{ fault: { kind: 'partition', from }, target: 'patroni.leader' }]);
     expect([cut('all').minMs, cut(['etcd']).minMs, cut(['redis']).minMs]).toEqual([18_500, 18_500, 0]);
   });
 });
 
-test('by when writes have stopped that a drill stops', () => {
+test('the time by which a quorum loss stops writes is shorter than the hold', () => {
   expect(stopsByMs('etcd', seenWith())).toBe(1000);
   expect(stopsByMs('patroni', seenWith())).toBeCloseTo(2000 + 1667 + 4000 + 5000 + 2000, -1);
   const hold = drillCalled('etcd-quorum-loss').hold;
@@ -157,7 +157,7 @@ test('by when writes have stopped that a drill stops', () => {
   expect(stopsByMs('patroni', defaults)).toBeLessThan(30_000);
 });
 
-test('no prediction is wider than half as much again as its formula, whatever is configured', () => {
+test('no prediction exceeds 1.5 times its theoretical bound, in any configuration', () => {
   const wide: string[] = [];
   let looked = 0;
   for (const ttlMs of [20_000, 30_000, 60_000]) {

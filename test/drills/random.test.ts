@@ -5,8 +5,8 @@ import { drawDrills } from '../../source/drills/random.ts';
 const draw = (seed: number, steps: number, drills = catalogue) =>
   drawDrills({ seed, steps, drills }).map((drill) => drill.id);
 
-describe('drills drawn by a seed', () => {
-  test('seed 7, twenty steps: always these', () => {
+describe('seeded random drills', () => {
+  test('seed 7 always gives the same twenty drills', () => {
     expect(draw(7, 20)).toMatchInlineSnapshot(`
       [
         "cascade",
@@ -33,23 +33,23 @@ describe('drills drawn by a seed', () => {
     `);
   });
 
-  test('the order in which they are offered does not matter', () => {
+  test('the order of the input drills does not matter', () => {
     expect(draw(7, 20, catalogue.toReversed())).toEqual(draw(7, 20));
   });
 
-  test('another seed gives another list, and more steps begin with the same ones', () => {
+  test('another seed gives another list, and a longer list starts with the same drills', () => {
     expect(draw(8, 20)).not.toEqual(draw(7, 20));
     expect(draw(7, 30).slice(0, 20)).toEqual(draw(7, 20));
   });
 
-  test('nothing past the tolerance, nothing twice in a row, and in the long run everything else', () => {
+  test('every drill within the tolerance is eventually picked, no other is, and none twice in a row', () => {
     const drawn = draw(1, 2000);
     expect(drawn.filter((id, index) => id === drawn[index - 1])).toEqual([]);
     const safe = catalogue.filter((drill) => !drill.beyondTolerance).map((drill) => drill.id);
     expect(new Set(drawn)).toEqual(new Set(safe));
   });
 
-  test('from one drill it is drawn again and again, from none nothing is', () => {
+  test('a single drill is repeated, and no drills give an empty list', () => {
     expect(draw(7, 3, catalogue.slice(0, 1))).toEqual(Array(3).fill(catalogue[0]?.id));
     expect(draw(7, 3, [])).toEqual([]);
   });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { repeated, summary, worst } from '../../source/drills/repeat.ts';
 import { cascade, failed, inconclusive, notRun, patroniLeaderKill, runs } from '../helpers/drill-reports.ts';
 
-test('minimum, median and maximum of an odd number of runs', () => {
+test('the summary has the minimum, median and maximum of an odd number of runs', () => {
   expect(summary(runs)).toMatchObject({
     runs: 5,
     verdict: 'passed',
@@ -18,17 +18,17 @@ test('minimum, median and maximum of an odd number of runs', () => {
   });
 });
 
-test('the median of an even number of runs lies between the two in the middle', () => {
+test('the median of an even number of runs is the mean of the middle two', () => {
   expect(summary(runs.slice(0, 4)).systems[0]?.writableMs?.median).toBe((20_648 + 21_004) / 2);
 });
 
-test('what was not measured in a run is left out, and what never was is null', () => {
+test('missing measurements are skipped, and a metric that no run measured is null', () => {
   const [system] = summary([patroniLeaderKill, inconclusive]).systems;
   expect(system?.outageMs).toMatchObject({ min: 20_701, max: 20_701, of: 1 });
   expect(summary([inconclusive]).systems[0]?.lost).toBeNull();
 });
 
-test('each system has its own figures', () => {
+test('each system has its own metrics', () => {
   expect(summary([cascade]).systems.map(({ system, electedMs }) => [system, electedMs?.of ?? 0])).toEqual([
     ['patroni', 1],
     ['redis', 1],
@@ -36,14 +36,14 @@ test('each system has its own figures', () => {
   ]);
 });
 
-test('a run that failed outweighs the others, and runs that were not run outweigh those that passed', () => {
+test('verdicts rank from worst to best as failed, inconclusive, not-run, passed', () => {
   expect(worst([patroniLeaderKill, inconclusive, failed, notRun])).toBe('failed');
   expect(worst([patroniLeaderKill, inconclusive, notRun])).toBe('inconclusive');
   expect(worst([patroniLeaderKill, notRun])).toBe('not-run');
   expect(worst([])).toBe('not-run');
 });
 
-test('repeated runs are one JSON value with the runs as they were', () => {
+test('repeated runs serialize to one JSON value that contains the runs unchanged', () => {
   expect(JSON.parse(JSON.stringify(repeated('patroni-leader-kill', runs)))).toMatchObject({
     schema: 1,
     drill: 'patroni-leader-kill',

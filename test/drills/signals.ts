@@ -1,7 +1,7 @@
 import type { Member } from '../../source/base/topology.ts';
 import type { Signal } from '../../source/systems/kit/drills/types.ts';
 
-/** Collects signals, and waits for one. */
+/** Collects signals, and lets a test wait for one. */
 export function collect() {
   const signals: Signal[] = [];
   const waiting = new Set<() => void>();
@@ -11,9 +11,9 @@ export function collect() {
       signals.push(signal);
       for (const look of waiting) look();
     },
-    /** `kind source text`, in the order in which they came. */
+    /** Returns the signals as `kind source text`, oldest first. */
     lines: () => signals.map(({ kind, source, text }) => `${kind} ${source} ${text}`),
-    /** Resolves with the first that matches; fails with what there was. */
+    /** Resolves with the first matching signal. On timeout, rejects with the signals received so far. */
     next: (pattern: RegExp, timeoutMs = 5_000): Promise<Signal> =>
       new Promise((resolve, reject) => {
         const look = (): void => {
@@ -30,7 +30,7 @@ export function collect() {
   };
 }
 
-/** Three members of a system, at 10.0.0.1 to 3. */
+/** Returns three members of a system, at 10.0.0.1 to 10.0.0.3. */
 export const three = (system: Member['system']): readonly Member[] =>
   [1, 2, 3].map((n) => ({
     name: `${system}${n}`,

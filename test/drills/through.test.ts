@@ -23,7 +23,7 @@ beforeAll(() => {
 const member = { name: 'turnstile1', container: 'paws-turnstile1-1', aliases: [] };
 const seenWithProxy = () => seenAs({ ...h.healthySnapshot(), turnstile: [member] } as Snapshot);
 
-test('a drill that measures the system behind it is expected of the proxy too, with what that adds', () => {
+test('a drill that measures a proxy’s backend also measures the proxy, with its added delay', () => {
   expect(measuredSystems()).toEqual(['patroni', 'haproxy', 'pgbouncer', 'turnstile', 'redis', 'etcd']);
   const { drill, predictions, missing } = planOf('patroni-leader-kill', seenWithProxy());
   expect(missing).toEqual([]);
@@ -39,12 +39,12 @@ test('a drill that measures the system behind it is expected of the proxy too, w
   ]);
 });
 
-test('where it is not about that system, or there is no proxy, nothing is', () => {
+test('no proxy is measured if the drill is about another system or the stack has no proxy', () => {
   expect(Object.keys(planOf('redis-master-kill', seenWithProxy()).drill.expects)).toEqual(['redis']);
   expect(Object.keys(planOf('patroni-leader-kill').drill.expects)).toEqual(['patroni']);
 });
 
-/** The times of all inserts that somebody else got through, who waits a moment for each and then tries anew. */
+/** Runs an independent client that keeps inserting with a short timeout. Returns the times of its successful inserts. */
 async function outsider(port: number, signal: AbortSignal): Promise<readonly number[]> {
   const acks: number[] = [];
   const once = async () => {
@@ -55,7 +55,7 @@ async function outsider(port: number, signal: AbortSignal): Promise<readonly num
       await client.query('insert into theirs values ($1)', ['1']);
       acks.push(performance.now());
     } catch {
-      // that is what is measured
+      // failures are expected: they are the outage being measured
     } finally {
       client.end().catch(() => undefined);
     }
@@ -67,7 +67,7 @@ async function outsider(port: number, signal: AbortSignal): Promise<readonly num
   return acks;
 }
 
-test('it is written to through the proxy, whose outage is what an outsider sees there', async () => {
+test('the outage measured through a proxy matches what an independent client sees', async () => {
   const serve = () =>
     startPostgres((sql) => {
       return sql.includes(' as writable') ? { row: { writable: 't', written: 't' } } : {};
@@ -75,7 +75,7 @@ test('it is written to through the proxy, whose outage is what an outsider sees 
   const [old, next] = [await serve(), await serve()];
   let leads: number | null = old.port;
   const proxy = await startServer((socket) => {
-    if (leads === null) return; // it takes the connection, and knows nobody to pass it on to
+    if (leads === null) return; // accept the connection, but have no backend for it
     const behind = connect(leads, '127.0.0.1');
     behind.on('error', () => socket.destroy()).on('close', () => socket.destroy());
     socket.on('close', () => behind.destroy());

@@ -4,12 +4,12 @@ import type { Access } from '../../source/engine/types.ts';
 import { docker, eventually } from '../helpers/stack.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
-/** One server of our images alone, without the stack around it and without a password. Gone after the file. */
+/** A standalone server from one of the shipped images, without a password. It is removed after the test file. */
 export type ThrowAway = {
   readonly access: Access;
-  /** Inside the engine's default network. */
+  /** The server's IP address on the engine's default network. */
   readonly address: string;
-  /** What the system's own client prints of a query, run inside the container; rejects when it fails. */
+  /** Runs a query with the system's CLI client inside the container and returns its output. Rejects if it fails. */
   ask(...query: string[]): Promise<string>;
   kill(): Promise<void>;
   pause(): Promise<void>;
@@ -29,7 +29,7 @@ echo 'host replication all all trust' >> ${data}/pg_hba.conf
 ${postgres}`;
 const standbyOf = (address: string) => `pg_basebackup -R -c fast -D ${data} -h ${address} -U postgres && ${postgres}`;
 
-/** A Postgres without Patroni, asked by psql; `follows` makes it a standby. */
+/** Starts PostgreSQL without Patroni, queried through psql. With `follows`, it is a standby of that server. */
 export function throwAwayPostgres(name: string, follows?: ThrowAway): Promise<ThrowAway> {
   return throwAway(name, {
     system: 'patroni',
@@ -40,7 +40,7 @@ export function throwAwayPostgres(name: string, follows?: ThrowAway): Promise<Th
   });
 }
 
-/** A Redis without Sentinel, asked by redis-cli; `follows` makes it a replica. */
+/** Starts Redis without Sentinel, queried through redis-cli. With `follows`, it is a replica of that server. */
 export function throwAwayRedis(name: string, follows?: ThrowAway): Promise<ThrowAway> {
   const replicaOf = follows === undefined ? [] : ['--replicaof', follows.address, '6379'];
   return throwAway(name, {
@@ -64,7 +64,7 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
   const published = await freePort();
   const container = await docker.createContainer({
     Image: `paws-top/${system}`,
-    // Ends by itself too, should the test be killed.
+    // The timeout stops the container even if the test process is killed.
     Cmd: ['timeout', '900', ...server],
     ExposedPorts: { [`${port}/tcp`]: {} },
     HostConfig: {

@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { docker, eventually } from '../helpers/stack.ts';
 
-/** Containers and a network of a test's own, to be broken: nothing here belongs to the stack. */
+/** Labels the disposable containers and network that fault tests break. They are separate from the stack. */
 const label = 'paws-top.test';
 const network = 'paws-top-faults';
 const subnet = '172.29.78';
 
 /**
- * What each of them runs: answers `ping` and `bulk` (64 KiB) line by line, goes on to another as `relay ADDRESS` says, and
- * counts the answers to datagrams for `datagrams ADDRESS COUNT`.
+ * The test server in each container. It answers `ping` and `bulk` (64 KiB) lines, proxies to another container after
+ * `relay ADDRESS`, and counts the UDP replies for `datagrams ADDRESS COUNT`.
  */
 const server = `
 const net = require('node:net'), dgram = require('node:dgram'), readline = require('node:readline');
@@ -51,11 +51,11 @@ echo.bind(7001);
 export const names = ['victim', 'peer', 'bystander'] as const;
 export type Name = (typeof names)[number];
 export const addressOf = (name: Name): string => `${subnet}.${10 + names.indexOf(name)}`;
-/** Below the ports that the kernel gives to connections (from 32768), any of which may be taken at this moment. */
+/** Below the kernel's ephemeral port range (from 32768), in which any port may be in use at any time. */
 const portOf = (name: Name): number => 27_870 + names.indexOf(name);
 const nameOf = (name: string): string => `${network}-${name}`;
 
-/** Ids by name. What an interrupted run left is removed first. */
+/** Starts the containers and returns their IDs by name. Removes leftovers of an interrupted run first. */
 export async function bringUp(): Promise<Record<Name | 'postgres' | 'onHost', string>> {
   await takeAway();
   await docker.createNetwork({
@@ -80,7 +80,7 @@ export async function bringUp(): Promise<Record<Name | 'postgres' | 'onHost', st
   return ids;
 }
 
-/** As under Patroni: the postmaster is not the container's first process, and is started again when it ends. */
+/** As under Patroni, the postmaster is not the container's first process and is restarted when it exits. */
 const postgresForEver = `initdb --no-sync --pgdata /tmp/data >/dev/null
 while :; do postgres -D /tmp/data -c listen_addresses= -c unix_socket_directories=/tmp; sleep 0.2; done`;
 
@@ -118,10 +118,10 @@ async function run(
   return container.id;
 }
 
-/** A line over a connection that stays open; the answer, `no answer` after a second, or why there is no connection. */
+/** A persistent connection. `ask` returns the reply, `no answer` after a timeout (default 1 s), or the connection error. */
 export type Line = { ask(question: string, withinMs?: number): Promise<string>; close(): void };
 
-/** To a published port; with `via` the container asked there goes on to that one (an address or a name). */
+/** Connects to a container's published port. With `via` (an address or name), that container relays the connection there. */
 export async function openLine(name: Name, via?: string): Promise<Line | string> {
   const socket = connect(portOf(name), '127.0.0.1');
   let text = '';
@@ -165,7 +165,7 @@ export async function openLine(name: Name, via?: string): Promise<Line | string>
   return there;
 }
 
-/** One question over a connection of its own. */
+/** Sends one request over a new connection. */
 export async function ask(name: Name, question: string, via?: Name | string, withinMs = 1000): Promise<string> {
   const line = await openLine(name, via !== undefined && isName(via) ? addressOf(via) : via);
   if (typeof line === 'string') return line;

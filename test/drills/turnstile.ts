@@ -4,7 +4,7 @@ import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
 import { unseen } from '../systems/find/unseen.ts';
 
-/** A proxy before Patroni that nobody ships, with the least that makes one. */
+/** A fictional proxy in front of Patroni, with the minimum that a proxy system must implement. */
 export const turnstile: System = {
   title: 'Turnstile',
   find: unseen,

@@ -21,19 +21,19 @@ beforeAll(async () => {
   engine.close();
 });
 
-test('the watches of a healthy stack stand within a second, stay, and say nothing alarming', async () => {
-  // Loads what they need.
+test('watches on a healthy stack open within a second, stay open, and report no failure', async () => {
+  // Warm up, so that module loading is not timed.
   (await openWatches({ access: ways, systems: ['patroni', 'redis', 'etcd'], onSignal: () => {} })).close();
   const { signals, tell } = collect();
   const startedAt = performance.now();
   const watches = await openWatches({ access: ways, systems: ['patroni', 'redis', 'etcd'], onSignal: tell });
   onTestFinished(watches.close);
   within(performance.now() - startedAt, 1_000);
-  await sleep(4_000); // longer than a round of Patroni, and of a Sentinel's hello
+  await sleep(4_000); // longer than a Patroni loop and a Sentinel hello interval
   expect(signals.filter(({ kind }) => kind !== 'note')).toEqual([]);
 });
 
-test("Patroni's leader key is where the members say who leads, and its lease lasts no longer than the ttl", async () => {
+test("Patroni's leader key names the leader that the members report, and its lease does not exceed the ttl", async () => {
   const etcd = ways.find(({ member }) => member.system === 'etcd');
   if (etcd === undefined) throw new Error('no etcd member');
   const gateway = openEtcdGateway(etcd);
@@ -44,12 +44,12 @@ test("Patroni's leader key is where the members say who leads, and its lease las
   const startedAt = performance.now();
   const left = await leaseLeft(ways);
   within(performance.now() - startedAt, 600);
-  // Renewed every loop_wait (2 s) of a ttl of 20 s; whole seconds, cut off.
+  // The 20 s ttl is renewed every loop_wait (2 s); the value is truncated to whole seconds.
   expect(left).toBeGreaterThanOrEqual(15_000);
   expect(left).toBeLessThanOrEqual(20_000);
 });
 
-test('what the engine tells of a container is dated on our monotonic clock', async () => {
+test('the time of an engine event is converted to the local monotonic clock', async () => {
   const engine = await connectEngine({ host: null, env: process.env });
   const watching = watchInjection(engine);
   onTestFinished(() => {
@@ -68,7 +68,7 @@ test('what the engine tells of a container is dated on our monotonic clock', asy
   expect(at).toBeLessThan(after + 3);
 });
 
-/** A container of the test's own, so that nothing is done to the stack. */
+/** Starts a separate container, so that the test does not affect the stack. */
 async function startSleeper(): Promise<Docker.Container> {
   const { Image } = await (await containerOf('redis1')).inspect();
   const sleeper = await docker.createContainer({ Image, Cmd: ['sleep', '60'], Entrypoint: [] });

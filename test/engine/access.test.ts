@@ -46,7 +46,7 @@ test.each<[System, Partial<MemberConfig>, number[], { port: number; tls: boolean
   ['patroni', {}, [5432, 8008], { port: 8008, tls: false }],
   ['patroni', {}, [5432], { port: 8008, tls: false }],
   ['patroni', { env: { PGPORT: '5431' } }, [5431, 8001], { port: 8001, tls: false }],
-])('%s configured by %j, with listeners %j, is asked at its own port', (system, parts, listening, expected) => {
+])('%s with config %j and listening ports %j is queried on the right port', (system, parts, listening, expected) => {
   expect(doorOf(system, config({ ...parts, listening }))).toMatchObject(expected);
 });
 
@@ -55,17 +55,20 @@ test.each<[string, number[], number | null]>([
   ['unixsocket:/run/redis.sock', [80], null],
   ['127.0.0.1:6379', [80, 6379], 6379],
   ['*:6379', [6379], 6379],
-])('a Redis of the title %s, with listeners %j, may be one of the application beside it', (title, listening, port) => {
-  expect(doorOf('redis', config({ args: [title], listening }))?.port ?? null).toBe(port);
-});
+])(
+  'a Redis with process title %s and listening ports %j gets a port only if it listens externally',
+  (title, listening, port) => {
+    expect(doorOf('redis', config({ args: [title], listening }))?.port ?? null).toBe(port);
+  },
+);
 
-test('the port of Postgres', () => {
+test('the PostgreSQL port comes from the environment or the config file, and defaults to 5432', () => {
   expect(postgresOf(config({}))?.port).toBe(5432);
   expect(postgresOf(config({ env: { PATRONI_POSTGRESQL_LISTEN: '127.0.0.1,10.0.0.1:5433' } }))?.port).toBe(5433);
   expect(postgresOf(config({ file: { postgresql: { listen: '*:5434' } } }))?.port).toBe(5434);
 });
 
-test('ports are read from every way of writing an address', () => {
+test('the port is parsed from every address format', () => {
   expect(['8008', ':8008', '[::]:8008', 'http://h:8008/', 'h', '', null].map(portOf)).toEqual([
     8008,
     8008,
@@ -125,7 +128,7 @@ test.each<[string, System, Partial<MemberConfig>, unknown]>([
     { file: { restapi: { authentication: { username: 'u', password: 1234 } } } },
     { username: 'u', password: '1234' },
   ],
-])('credentials of %s', (_, system, parts, expected) => {
+])('finds the credentials of %s', (_, system, parts, expected) => {
   expect(doorOf(system, config(parts))?.credentials).toEqual(expected);
 });
 
@@ -138,11 +141,11 @@ test.each<[string, Partial<MemberConfig>, [string, string | null]]>([
   ],
   ['Spilo', { env: { PGPASSWORD_SUPERUSER: 'zalando' } }, ['postgres', 'zalando']],
   ['nothing', {}, ['postgres', null]],
-])('the superuser by %s', (_, parts, [username, password]) => {
+])('finds the superuser credentials from %s', (_, parts, [username, password]) => {
   expect(postgresOf(config(parts))).toMatchObject({ credentials: { username, password }, database: 'postgres' });
 });
 
-test('redis.conf: comments, quotes and case; the last of repeated directives counts', () => {
+test('redis.conf parsing handles comments, quotes and case, and the last repeated directive wins', () => {
   const text =
     '# port 1\nPORT 6380\nrequirepass "a \\"b\\" c"\nmasterauth \'x y\'\n\nrequirepass\nsave 60 1\nsave 300 10\n';
   expect(parseRedisConf(text)).toEqual({ port: '6380', requirepass: 'a "b" c', masterauth: 'x y', save: '300 10' });
@@ -163,7 +166,7 @@ const engine = (files: Record<string, string>, parts: Partial<Engine> = {}) =>
     ...parts,
   }) as Engine;
 
-test('redis.conf: included files count where they are included, also with wildcards', async () => {
+test('redis.conf includes are applied in place, including those with wildcards', async () => {
   const files = {
     '/etc/redis.conf': 'port 1\ninclude "/etc/auth.conf"\ninclude /etc/missing.conf\nINCLUDE /etc/redis.d/*.conf\n',
     '/etc/auth.conf': 'requirepass included',
@@ -176,7 +179,7 @@ test('redis.conf: included files count where they are included, also with wildca
   expect(doorOf('redis', loaded)).toMatchObject({ port: 6381, credentials: { password: 'included' } });
 });
 
-test('a secret in a file of its own is read from there', async () => {
+test('a password is read from the file that a _FILE variable names', async () => {
   const details = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
   const loaded = await memberConfig(engine({ '/run/secrets/pw': 'from secret\n' }), details, redisFinding);
   expect(doorOf('redis', loaded)?.credentials.password).toBe('from secret');
@@ -227,16 +230,19 @@ test.each<[string, System, string[], Record<string, string>, string | null]>([
     'a+a',
   ],
   ['a Patroni that asks nobody', 'patroni', [], { PATRONI_RESTAPI_CERTFILE: '/a' }, null],
-])('the certificate that %s asks for is its own', async (_, system, args, env, expected) => {
-  const program = { etcd: 'etcd', patroni: 'patroni' }[system as string] ?? 'redis-server';
-  const details = containerWith({ argv: [program, ...args], env });
-  const loaded = await memberConfig(engine({ '/a': 'a', '/b': 'b' }), details, systems[system].find);
-  const tls = doorOf(system, loaded)?.tls;
-  expect(typeof tls === 'object' ? `${tls.cert}+${tls.key}` : null).toBe(expected);
-  expect(tls).not.toBe(false);
-});
+])(
+  "for %s, the member's own certificate is used if a client certificate is required",
+  async (_, system, args, env, expected) => {
+    const program = { etcd: 'etcd', patroni: 'patroni' }[system as string] ?? 'redis-server';
+    const details = containerWith({ argv: [program, ...args], env });
+    const loaded = await memberConfig(engine({ '/a': 'a', '/b': 'b' }), details, systems[system].find);
+    const tls = doorOf(system, loaded)?.tls;
+    expect(typeof tls === 'object' ? `${tls.cert}+${tls.key}` : null).toBe(expected);
+    expect(tls).not.toBe(false);
+  },
+);
 
-test('what has ended is not read anew, which would hold up the news of it', async () => {
+test('the config of an exited container is not reread, so that reporting the exit is not delayed', async () => {
   const files = { '/run/secrets/pw': 'first' };
   const reader = engine(files);
   const running = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
@@ -247,7 +253,7 @@ test('what has ended is not read anew, which would hold up the news of it', asyn
   expect((await memberConfig(reader, at(2_000), redisFinding)).env.REDIS_PASSWORD).toBe('second');
 });
 
-test('the configuration file that the command line names is read', async () => {
+test('the config file named on the command line is read', async () => {
   const yaml =
     'name: pg1\npostgresql:\n  listen: 0.0.0.0:5444\n  authentication: {superuser: {username: s, password: p}}\n';
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
@@ -256,14 +262,14 @@ test('the configuration file that the command line names is read', async () => {
   expect(aliasesOf('patroni', details, loaded)).toContain('pg1');
 });
 
-test('a file that is not YAML is as good as none, and its text is in no error', async () => {
+test('an invalid YAML file is treated as missing, so its content cannot leak into an error', async () => {
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
   expect((await memberConfig(engine({ '/etc/pg.yml': 'password: "secret\n\tx' }), details, patroniFinding)).file).toBe(
     null,
   );
 });
 
-test('an etcd is known by its flags and by what it advertises', async () => {
+test("an etcd member's aliases include its name flag and advertised hosts", async () => {
   const argv = ['etcd', '--name=Node-A', '--advertise-client-urls', 'http://a.example:2379,http://10.1.1.1:2379'];
   const details = containerWith({ argv, hostname: 'HostA' });
   expect(aliasesOf('etcd', details, await memberConfig(engine({}), details, systems.etcd.find))).toEqual([
@@ -285,7 +291,7 @@ test.each([
   expect(await endpointOf(engine({}), published(bound), 6379)).toEqual({ via: 'published', host, port: 7000 });
 });
 
-test('a port published on another machine is reached there', async () => {
+test("a port published on a remote machine is reached at that machine's address", async () => {
   const far = engine({}, elsewhere);
   expect(await endpointOf(far, published('0.0.0.0'), 6379)).toEqual({
     via: 'published',
@@ -295,7 +301,7 @@ test('a port published on another machine is reached there', async () => {
   expect((await endpointOf(far, published('127.0.0.1'), 6379))?.via).toBe('exec');
 });
 
-test('what is not published is reached by its address where that can be dialled', async () => {
+test("an unpublished port is reached at the container's address if that is routable", async () => {
   expect(await endpointOf(engine({}), onNetwork('10.0.0.5'), 6379)).toEqual({
     via: 'address',
     host: '10.0.0.5',
@@ -305,7 +311,7 @@ test('what is not published is reached by its address where that can be dialled'
   expect(await endpointOf(engine({}), host, 6379)).toEqual({ via: 'address', host: '127.0.0.1', port: 6379 });
 });
 
-test('rootless, elsewhere, or without an address it is reached through the engine', async () => {
+test('a port is reached through exec if the engine is rootless or remote, or the container has no address', async () => {
   for (const parts of [{ rootless: true }, elsewhere]) {
     expect(await endpointOf(engine({}, parts), onNetwork('10.0.0.5'), 6379)).toMatchObject({
       via: 'exec',
@@ -315,11 +321,11 @@ test('rootless, elsewhere, or without an address it is reached through the engin
   expect((await endpointOf(engine({}), onNetwork(null), 6379))?.via).toBe('exec');
 });
 
-test('a stopped container that publishes nothing is reached in no way', async () => {
+test('a stopped container without published ports has no endpoint', async () => {
   expect(await endpointOf(engine({}), onNetwork(null, { pid: null }), 6379)).toBe(null);
 });
 
-test('a port that is published at one address of the machine is spoken of by that', async () => {
+test('a port published on a specific host address adds that address to the aliases', async () => {
   const details = containerWith({ ports: [{ port: 6379, hostIp: '192.0.2.5', hostPort: 7001 }] });
   const config = await memberConfig(engine({}), details, systems.redis.find);
   expect(aliasesOf('redis', details, config, ['machine'])).toContain('192.0.2.5:7001');

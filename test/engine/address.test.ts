@@ -17,7 +17,7 @@ const contextFiles = (name: string, host: string) => ({
   [`/home/ann/.docker/contexts/meta/${digest(name)}/meta.json`]: { Name: name, Endpoints: { docker: { Host: host } } },
 });
 
-test('with nothing said, the usual sockets of Docker and Podman are tried in order', () => {
+test('without configuration, the default Docker and Podman sockets are tried in a fixed order', () => {
   expect(found(null, around({ env: { XDG_RUNTIME_DIR: '/run/user/1000' } }))).toEqual([
     'usual place: unix:///var/run/docker.sock',
     'usual place: unix:///home/ann/.docker/run/docker.sock',
@@ -27,7 +27,7 @@ test('with nothing said, the usual sockets of Docker and Podman are tried in ord
   ]);
 });
 
-test('without XDG_RUNTIME_DIR the runtime folder is the user’s own', () => {
+test('without XDG_RUNTIME_DIR, the runtime folder is derived from the user ID', () => {
   expect(found(null, around())).toContain('usual place: unix:///run/user/1000/podman/podman.sock');
 });
 
@@ -38,14 +38,14 @@ test('--host wins over DOCKER_HOST, which wins over a context, and nothing else 
   expect(found(null, around({ files }))).toEqual(['context far: tcp://far:2375']);
 });
 
-test('DOCKER_CONTEXT names the context, `default` is none, DOCKER_CONFIG moves the folder', () => {
+test('DOCKER_CONTEXT selects the context, `default` means none, and DOCKER_CONFIG sets the folder', () => {
   const files = { ...contextFiles('far', 'unix:///far.sock'), '/etc/d/config.json': { currentContext: 'default' } };
   expect(found(null, around({ env: { DOCKER_CONTEXT: 'far' }, files }))).toEqual(['context far: unix:///far.sock']);
   expect(found(null, around({ env: { DOCKER_CONTEXT: 'default' }, files }))).toHaveLength(5);
   expect(found(null, around({ env: { DOCKER_CONFIG: '/etc/d' }, files }))).toHaveLength(5);
 });
 
-test('a context that is not there is said by name', () => {
+test('the error for a missing context names it', () => {
   expect(() => candidates(null, around({ env: { DOCKER_CONTEXT: 'gone' } }))).toThrow(/context "gone" does not exist/);
 });
 
@@ -62,27 +62,30 @@ test('TLS is taken from the port, DOCKER_TLS_VERIFY or the context', () => {
   });
 });
 
-test.each(['', 'ftp://h:1', 'tcp://', 'a b'])('%j is no address, and what is allowed is said', (host) => {
-  expect(() => candidates(host, around())).toThrow(/allowed are unix:/);
-});
+test.each(['', 'ftp://h:1', 'tcp://', 'a b'])(
+  '%j is rejected as an address, and the error lists the allowed formats',
+  (host) => {
+    expect(() => candidates(host, around())).toThrow(/allowed are unix:/);
+  },
+);
 
 test.each([
   ['ssh://far', { login: [], host: 'far', socket: null }],
   ['ssh://ann@Far_1:2222/', { login: ['-l', 'ann', '-p', '2222'], host: 'Far_1', socket: null }],
   ['ssh://ann%40corp@[fd00::1]/run/x.sock', { login: ['-l', 'ann@corp'], host: 'fd00::1', socket: '/run/x.sock' }],
-])('%s as ssh takes it', (address, target) => {
+])('%s is parsed into ssh arguments', (address, target) => {
   expect(candidates(address, around())).toMatchObject([{ address }]);
   expect(sshTarget(address)).toEqual(target);
 });
 
 test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999', 'ssh://ann:secret@far'])(
-  '%s is refused with the form, and not repeated',
+  '%s is rejected with the expected format, without echoing the address',
   (host) => {
     expect(() => candidates(host, around())).toThrow(/^an engine over ssh is ssh:\S+ without a password$/);
   },
 );
 
-test('several hosts stand in one address, also a socket with a comma', () => {
+test('several hosts can be joined and split again, even if a socket path contains a comma', () => {
   expect(hostsIn(joinHosts(['/a,b.sock', 'h:2375', 'ssh://c', 'ssh://c']))).toEqual([
     'unix:///a,b.sock',
     'tcp://h:2375',
@@ -90,7 +93,7 @@ test('several hosts stand in one address, also a socket with a comma', () => {
   ]);
 });
 
-test('the socket of a Podman machine on macOS is a usual place', () => {
+test('the socket of a Podman machine on macOS is among the default sockets', () => {
   const places = candidates(null, { ...around(), env: { TMPDIR: '/var/folders/ab/cd/T/' } });
   expect(places.at(-1)?.address).toBe('unix:///var/folders/ab/cd/T/podman/podman-machine-default-api.sock');
 });

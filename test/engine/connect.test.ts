@@ -14,7 +14,7 @@ const refusal = (host: string) =>
     (error: unknown) => error,
   );
 
-test('connects to what answers and says what it is', async () => {
+test('connects to an engine and reports its version', async () => {
   const { address } = await httpEngine(standard);
   const engine = await connectEngine({ host: address, env: {} });
   expect(await engine.version()).toBe('Docker 99.1.2');
@@ -22,7 +22,7 @@ test('connects to what answers and says what it is', async () => {
   engine.close();
 });
 
-test('Podman is told by its components, rootless by its security options', async () => {
+test('Podman is detected by its components, and rootless mode by its security options', async () => {
   const { address } = await httpEngine({
     '/version': { Version: '5.2.1+build', Components: [{ Name: 'Podman Engine' }] },
     '/info': { Name: 'elsewhere', SecurityOptions: ['name=seccomp,profile=default', 'name=rootless'] },
@@ -33,16 +33,16 @@ test('Podman is told by its components, rootless by its security options', async
   engine.close();
 });
 
-test('DOCKER_HOST of the process does not override what was asked for', async () => {
+test('the DOCKER_HOST of the process does not override the requested host', async () => {
   vi.stubEnv('DOCKER_HOST', 'tcp://127.0.0.1:1');
   onTestFinished(() => void vi.unstubAllEnvs());
   const { address } = await httpEngine(standard);
   const engine = await connectEngine({ host: address, env: {} });
-  await expect(engine.ping()).rejects.toMatchObject({ kind: 'rejected' }); // the fake knows no /_ping: it was reached
+  await expect(engine.ping()).rejects.toMatchObject({ kind: 'rejected' }); // the fake has no /_ping, so this proves it was reached
   engine.close();
 });
 
-test('a socket that is not there: what was tried, and by whose word', async () => {
+test('the error for a missing socket names the address and where it was configured', async () => {
   const error = await connectEngine({ host: null, env: { DOCKER_HOST: 'unix:///nowhere/x.sock' } }).catch(
     (e: unknown) => e,
   );
@@ -52,20 +52,20 @@ test('a socket that is not there: what was tried, and by whose word', async () =
 
 const usual = (path: string) => ({ address: `unix://${path}`, source: 'usual place', certificates: null });
 
-test('of several places the first that answers is taken', async () => {
+test('the first of several addresses that responds is used', async () => {
   const [first, second] = [await httpEngine(standard), await httpEngine(standard)];
   const engine = await connectFirst([usual('/nowhere/x.sock'), usual(first.path), usual(second.path)]);
   expect(engine.address).toBe(first.address);
   engine.close();
 });
 
-test('when none answers all are named, and what to do', async () => {
+test('if no address responds, the error lists them all and gives advice', async () => {
   await expect(connectFirst([usual('/nowhere/x.sock'), usual('/nowhere/y.sock')])).rejects.toThrow(
     'answers at unix:///nowhere/x.sock (no such socket), unix:///nowhere/y.sock (no such socket): start Docker or Podman, or name one with --host',
   );
 });
 
-test('nobody listens on a socket that was left behind', async () => {
+test('a stale socket is reported as connection refused', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'stale-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, 'x.sock');
@@ -73,7 +73,7 @@ test('nobody listens on a socket that was left behind', async () => {
   expect(await refusal(path)).toMatchObject({ kind: 'no-engine', message: expect.stringContaining('nobody listens') });
 });
 
-test('what does not speak HTTP, or is no engine, is none', async () => {
+test('a server that does not speak HTTP or is not an engine is rejected', async () => {
   const server = createServer((socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n')).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await new Promise((resolve) => server.once('listening', resolve));
@@ -86,24 +86,24 @@ test('what does not speak HTTP, or is no engine, is none', async () => {
   expect(await refusal(address)).toMatchObject({ kind: 'no-engine', message: expect.stringContaining('not JSON') });
 });
 
-test('an engine that hangs is given up within its deadline', async () => {
+test('connecting to a hanging engine times out', async () => {
   const { address } = await httpEngine({ ...standard, '/version': hangs });
   const startedAt = performance.now();
   expect(await refusal(address)).toMatchObject({ kind: 'no-engine', message: expect.stringContaining('no answer') });
   within(performance.now() - startedAt, 4000);
 });
 
-test('an engine that closes in the middle of its answer is given up at once', async () => {
+test('connecting fails immediately if the engine closes the connection mid-response', async () => {
   const { address } = await httpEngine({ ...standard, '/version': closesMidAnswer });
   const startedAt = performance.now();
   expect(await refusal(address)).toMatchObject({ message: expect.stringContaining('closed the connection') });
   within(performance.now() - startedAt, 1000);
 });
 
-test('an engine that is closed to this user: how to open it', async () => {
+test('permission denied on the socket is reported with instructions for getting access', async () => {
   const { path } = await httpEngine(standard);
   chmodSync(path, 0);
-  // Root is stopped by no permission, so the test becomes nobody for as long as it connects.
+  // Root ignores permissions, so the test switches to the user `nobody` while connecting.
   const isRoot = process.getuid?.() === 0;
   if (isRoot) {
     chmodSync(join(path, '..'), 0o755);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type RawInspect, toDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 
-/** Inspect answers captured from the real stack, secrets replaced. */
+/** Loads inspect responses captured from the real stack, with secrets redacted. */
 export function captured(name: 'full' | 'killed'): RawInspect[] {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', `${name}.json`);
   return JSON.parse(readFileSync(file, 'utf8')) as RawInspect[];
@@ -14,7 +14,7 @@ export const fullStack = (): ContainerDetails[] => captured('full').map(toDetail
 
 type Parts = Partial<Omit<ContainerDetails, 'container'>> & { container?: Partial<ContainerDetails['container']> };
 
-/** A running container outside of any project, of which a test says only what matters to it. */
+/** Builds a running container that belongs to no project. Tests override only the fields they need. */
 export function containerWith({ container, ...parts }: Parts): ContainerDetails {
   return {
     argv: [],

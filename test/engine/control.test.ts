@@ -8,7 +8,7 @@ import { httpEngine, type Routes, standard } from './http-engine.ts';
 type Asked = { readonly call: string; readonly body: Record<string, unknown> | null };
 type Answer = { readonly code?: number; readonly body?: object | Buffer };
 
-/** An engine that notes what it is asked, in order, and answers as told; a path without an answer is 404. */
+/** A fake engine that records requests and returns the given responses; other paths return 404. */
 async function engineWith(answers: Readonly<Record<string, Answer>>): Promise<{ control: Control; asked: Asked[] }> {
   const asked: Asked[] = [];
   const route =
@@ -39,14 +39,14 @@ function frames(...parts: readonly (readonly [number, string])[]): Buffer {
   );
 }
 
-test('a kill is one by SIGKILL unless another signal is named', async () => {
+test('kill sends SIGKILL unless another signal is given', async () => {
   const { control, asked } = await engineWith({ '/containers/c1/kill': { code: 204 } });
   await control.kill('c1');
   await control.kill('c1', 'SIGTERM');
   expect(calls(asked)).toEqual(['POST /containers/c1/kill?signal=SIGKILL', 'POST /containers/c1/kill?signal=SIGTERM']);
 });
 
-test('a stop leaves the grace to the container unless one is given, and having stopped already is as good', async () => {
+test("stop uses the container's grace period unless one is given, and succeeds if already stopped", async () => {
   const { control, asked } = await engineWith({
     '/containers/c1/json': { body: { Id: 'c1', Config: { StopTimeout: 3 } } },
     '/containers/c1/stop': { code: 304 },
@@ -76,7 +76,7 @@ test.each([
 
 const place = { network: 'a net', ipv4: '10.0.0.2', ipv6: 'fd00::2', aliases: ['db'], links: ['other:o'] };
 
-test('its place on a network is what was configured, without the names that the engine adds', async () => {
+test('network attachments are returned as configured, without the aliases that the engine adds', async () => {
   const endpoint = {
     IPAMConfig: { IPv4Address: '10.0.0.2', IPv6Address: 'fd00::2' },
     Aliases: ['db', '0123456789ab'],
@@ -97,7 +97,7 @@ test('its place on a network is what was configured, without the names that the 
   ]);
 });
 
-test('it is put back where it was; what the engine gave, the engine gives again', async () => {
+test('reconnecting restores static settings and lets the engine assign the rest', async () => {
   const { control, asked } = await engineWith({ '/networks/a%20net/connect': {}, '/networks/a%20net/disconnect': {} });
   await control.disconnect('c1', 'a net');
   await control.connect('c1', place);
@@ -126,7 +126,7 @@ const helperAnswers = {
   '/containers/json': { body: [] },
 };
 
-test('a helper may change the network of the other container, and nothing else', async () => {
+test('a helper may change only the network of the target container', async () => {
   const { control, asked } = await engineWith(helperAnswers);
   expect(await control.runBeside('c1', helper)).toEqual({ exitCode: 3, output: 'out err' });
   expect(asked[0]?.body).toMatchObject({
@@ -154,7 +154,7 @@ test('a helper that cannot be started is removed', async () => {
   expect(calls(asked)).toContain('DELETE /containers/h1?force=true&v=true');
 });
 
-test('helpers that a dead process made and never started are removed, new ones are not', async () => {
+test('unstarted helpers left by a dead process are removed, but new ones are kept', async () => {
   const made = (Id: string, ageMs: number) => ({ Id, Labels: { 'paws-top.made': String(Date.now() - ageMs) } });
   const { control, asked } = await engineWith({
     ...helperAnswers,
@@ -168,7 +168,7 @@ test('helpers that a dead process made and never started are removed, new ones a
   ]);
 });
 
-test('a command in a container: what it says on both streams, and how it ends', async () => {
+test('a command in a container returns stdout, stderr and the exit code', async () => {
   const { control, asked } = await engineWith({
     '/containers/c1/exec': { code: 201, body: { Id: 'e1' } },
     '/exec/e1/start': { body: frames([1, 'out\n'], [2, 'err\n']) },

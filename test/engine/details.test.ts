@@ -4,7 +4,7 @@ import { captured, fullStack } from './containers.ts';
 
 const compose = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'cache' };
 
-test('a running member of the stack', () => {
+test('parses a running member of the stack', () => {
   const patroni = fullStack().find(({ container }) => container.service === 'patroni2');
   expect(patroni).toMatchObject({
     container: { name: 'paws-patroni2-1', state: 'running', health: 'healthy', exitCode: null, restarts: 0 },
@@ -19,7 +19,7 @@ test('a running member of the stack', () => {
   ]);
 });
 
-test('a killed one keeps the port it asks for and its static address, and says how it ended', () => {
+test('a killed container keeps its configured port and static address, and has an exit code', () => {
   expect(captured('killed').map(toDetails)[0]).toMatchObject({
     container: { name: 'paws-redis1-1', state: 'exited', exitCode: 137, startedAt: null },
     pid: null,
@@ -28,24 +28,24 @@ test('a killed one keeps the port it asks for and its static address, and says h
   });
 });
 
-test('a container without a name is called by its short id', () => {
+test('a container without a name gets its short ID as name', () => {
   for (const Name of ['', '/', null]) {
     expect(toDetails({ Id: '0123456789abcdef', Name }).container.name).toBe('0123456789ab');
   }
 });
 
-test('everything may be missing or null', () => {
+test('every field may be missing or null', () => {
   const empty = toDetails({});
   expect(empty).toMatchObject({ argv: [], env: {}, ports: [], networks: [], pid: null, container: { state: 'dead' } });
   const nulls = { Name: null, Args: null, State: null, Config: null, HostConfig: null, NetworkSettings: null };
   expect(toDetails(nulls)).toEqual(empty);
 });
 
-test('names in any script stay as they are', () => {
+test('non-ASCII names are preserved', () => {
   expect(toDetails({ Id: 'a', Name: '/数据库-🐘' }).container.name).toBe('数据库-🐘');
 });
 
-test('the project counts for containers that Compose made, not for those that only use an image it built', () => {
+test('only containers created by Compose belong to its project, not those that merely use its images', () => {
   const made = { ...compose, 'com.docker.compose.container-number': '1' };
   expect(toDetails({ Id: 'a', Config: { Labels: made } }).container).toMatchObject({
     project: 'shop',
@@ -54,7 +54,7 @@ test('the project counts for containers that Compose made, not for those that on
   expect(toDetails({ Id: 'a', Config: { Labels: compose } }).container).toMatchObject({ project: null, service: null });
 });
 
-test('podman-compose and Swarm have labels of their own', () => {
+test('the project labels of podman-compose and Swarm are recognized', () => {
   const podman = { 'io.podman.compose.project': 'pod', 'io.podman.compose.service': 'db' };
   expect(toDetails({ Id: 'a', Config: { Labels: podman } }).container).toMatchObject({ project: 'pod', service: 'db' });
   expect(toDetails({ Id: 'a', Config: { Labels: { 'com.docker.stack.namespace': 's' } } }).container.project).toBe('s');
@@ -71,14 +71,14 @@ test('Podman’s states and health are translated', () => {
   );
 });
 
-test('who has failed no check is not unhealthy, but not checked yet: as after a pause', () => {
+test('an unhealthy container with no failed check, as after a pause, is reported as starting', () => {
   const health = (Health: object) => toDetails({ State: { Status: 'running', Health } }).container.health;
   expect(health({ Status: 'unhealthy', FailingStreak: 0 })).toBe('starting');
   expect(health({ Status: 'unhealthy', FailingStreak: 1 })).toBe('unhealthy');
   expect(health({ Status: 'unhealthy' })).toBe('unhealthy');
 });
 
-test('of a port published twice IPv4 is taken; UDP is not', () => {
+test('the IPv4 binding of a port is preferred, and UDP ports are ignored', () => {
   const Ports = {
     '6379/tcp': [
       { HostIp: '::', HostPort: '7001' },
@@ -93,7 +93,7 @@ test('of a port published twice IPv4 is taken; UDP is not', () => {
   ]);
 });
 
-test('a running container cut from its network has no published port, whatever it asked for', () => {
+test('a running container disconnected from its network has no published ports, whatever is configured', () => {
   const PortBindings = { '6379/tcp': [{ HostIp: '', HostPort: '6379' }] };
   const cut = toDetails({
     State: { Pid: 1 },
@@ -103,7 +103,7 @@ test('a running container cut from its network has no published port, whatever i
   expect(cut.ports).toEqual([]);
 });
 
-test('what lies on a container from outside is told in the order of its places', () => {
+test('mounts are sorted by destination', () => {
   const Mounts = [
     { Type: 'volume', Name: 'paws_redis1', Destination: '/data' },
     { Type: 'bind', Destination: '/conf' },

@@ -29,7 +29,7 @@ test('a container that vanishes between list and inspect is left out', async () 
   engine.close();
 });
 
-test('the stack as the engine tells it', async () => {
+test('lists the stack from captured engine responses', async () => {
   const raw = captured('full');
   const routes = Object.fromEntries(raw.map((answer) => [`/containers/${answer.Id}/json`, answer]));
   const engine = await connected({ '/containers/json': raw.map(({ Id }) => ({ Id, Names: null })), ...routes });
@@ -43,14 +43,14 @@ test('the stack as the engine tells it', async () => {
   engine.close();
 });
 
-test('an answer that is no list, and one that is cut, are said to be so', async () => {
+test('a response that is not a list and a truncated response are reported as different errors', async () => {
   const garbage = await connected({ '/containers/json': { message: 'hello' } });
   await expect(garbage.list()).rejects.toMatchObject({ kind: 'garbage' });
   const cut = await connected({ '/containers/json': closesMidAnswer });
   await expect(cut.list()).rejects.toMatchObject({ kind: 'closed' });
 });
 
-test('ping gives up on an engine that hangs', async () => {
+test('ping times out if the engine hangs', async () => {
   const routes: Record<string, unknown> = { ...standard, '/_ping': 'OK' };
   const engine = await connectEngine({ host: (await httpEngine(routes)).address, env: {} });
   routes['/_ping'] = hangs;
@@ -75,14 +75,14 @@ const refuses = (_: unknown, response: { writeHead(code: number): { end(text: st
 test.each([
   ['the engine refuses', refuses],
   ['the engine tells nonsense', 'no JSON'],
-])('one container of which %s does not hide the others', async (_, route) => {
+])('a container for which %s does not hide the others', async (_, route) => {
   const routes = { ...inspected(['a']), '/containers/broken/json': route };
   const engine = await connected({ '/containers/json': listed(['broken', 'a']), ...routes });
   expect((await engine.list()).map(({ container }) => container.name).toSorted()).toEqual(['a', 'broken']);
   engine.close();
 });
 
-test('a clock that is ahead is measured to half of what asking takes', async () => {
+test('clock skew is measured to within half the round trip', async () => {
   const ahead = (_: unknown, response: ServerResponse) =>
     response.end(JSON.stringify({ Name: 'elsewhere', SystemTime: new Date(Date.now() + 90_000).toISOString() }));
   const engine = await connected({ '/info': ahead });
@@ -91,7 +91,7 @@ test('a clock that is ahead is measured to half of what asking takes', async () 
   engine.close();
 });
 
-test('an engine that hangs up in the middle has no list', async () => {
+test('listing fails if the engine closes the connection midway', async () => {
   const engine = await connected({ '/containers/json': listed(['a']), '/containers/a/json': closesMidAnswer });
   await expect(engine.list()).rejects.toMatchObject({ kind: 'closed' });
 });
@@ -99,7 +99,7 @@ test('an engine that hangs up in the middle has no list', async () => {
 const event = (Action: string, ID: string, Attributes = {}) =>
   `${JSON.stringify({ Type: 'container', Action, Actor: { ID, Attributes: { name: `n-${ID}`, ...Attributes } }, time: 1, timeNano: 1_500_000_000 })}\n`;
 
-test('events arrive whole, however the stream is cut, and its end is an error', async () => {
+test('events are parsed however the stream is chunked, and the end of the stream is an error', async () => {
   const text = event('kill', 'a') + event('exec_start: sh', 'a') + event('die', 'ü', { exitCode: '137' });
   const bytes = Buffer.from(text);
   const engine = await connected({
@@ -124,7 +124,7 @@ test('events arrive whole, however the stream is cut, and its end is an error', 
   engine.close();
 });
 
-test('the event stream ends quietly when it is no longer wanted', async () => {
+test('the event stream ends without an error when aborted', async () => {
   const engine = await connected({
     '/events': (_: unknown, response: { flushHeaders(): void; write(text: string): void }) => {
       response.flushHeaders();
@@ -141,7 +141,7 @@ test('the event stream ends quietly when it is no longer wanted', async () => {
   engine.close();
 });
 
-test('usage is asked of the engine where its containers are not here', async () => {
+test('usage is fetched from the engine if the containers are remote', async () => {
   const stats = (total: number, at: string) => ({
     read: at,
     cpu_stats: { cpu_usage: { total_usage: total } },
@@ -165,7 +165,7 @@ test('usage is asked of the engine where its containers are not here', async () 
   engine.close();
 });
 
-test('what the engine still knows of the past comes as events, between two moments', async () => {
+test('past events between two times are fetched from the engine', async () => {
   let asked = new URLSearchParams();
   const die = { Type: 'container', Action: 'die', Actor: { ID: 'a', Attributes: { name: 'one', exitCode: '137' } } };
   const engine = await connected({

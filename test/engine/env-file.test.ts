@@ -12,7 +12,7 @@ function read(text: string | Uint8Array, given: Record<string, string> = {}): Pr
   return readEnvFile(path, given);
 }
 
-/** Each with what `docker compose config` (2.26) makes of it. */
+/** The expected values are those of `docker compose config` (2.26). */
 test.each([
   ['a byte-order mark, lines of Windows', '\uFEFFA=1\r\n# größer\r\nB=2\r\n', { A: '1', B: '2' }],
   [
@@ -34,7 +34,7 @@ test.each([
   expect(await read(text)).toEqual(variables);
 });
 
-test('other variables are filled in, those of the environment first', async () => {
+test('variables are interpolated, and the environment takes precedence', async () => {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: Compose's own syntax
   expect(await read('A=1\nB=${A}x\nC="${D:-d}"\nE=\'$A\'\nF=pa$$word', { A: '9' })).toEqual({
     ...{ A: '1', B: '9x', C: 'd', E: '$A', F: 'pa$word' },
@@ -46,6 +46,6 @@ test.each([
   ['A=1\nMY NAME=secret', 'line 2: this is no NAME=value'],
   ['A=1\n\nB="secret\nC=2', 'line 3: a quote is not closed'],
   [Buffer.from('\uFEFFA=1', 'utf16le'), 'line 1: this is no NAME=value: save the file as UTF-8'],
-])('what Compose refuses is refused with its line: %j', async (text, why) => {
+])('input that Compose rejects is rejected with its line number: %j', async (text, why) => {
   await expect(read(text)).rejects.toMatchObject({ kind: 'usage', message: `${path}, ${why}` });
 });

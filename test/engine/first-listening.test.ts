@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { firstListening } from '../../source/engine/listeners/first-listening.ts';
 
-test('a socket that a stopped engine left behind is passed over', async () => {
+test('a stale socket of a stopped engine is skipped', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-sockets-'));
   const server = createServer().listen(join(folder, 'live'));
   onTestFinished(() => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-/** What the fake engine does with a path: answer this as JSON, or do what it likes with the response. */
+/** A route of the fake engine: a value to return as JSON, or a custom request handler. */
 type Route = unknown | ((request: IncomingMessage, response: ServerResponse) => void);
 export type Routes = Readonly<Record<string, Route>>;
 
@@ -13,7 +13,7 @@ export const standard: Routes = {
   '/info': { Name: 'elsewhere', SecurityOptions: null },
 };
 
-/** An HTTP server on a unix socket, as bad as a test wants it. Ends with the test. */
+/** Starts a fake engine on a Unix socket, with routes that may misbehave. It is closed when the test ends. */
 export async function httpEngine(routes: Routes): Promise<{ path: string; address: string; server: Server }> {
   const folder = mkdtempSync(join(tmpdir(), 'engine-'));
   const path = join(folder, 'engine.sock');
@@ -32,9 +32,9 @@ export async function httpEngine(routes: Routes): Promise<{ path: string; addres
   return { path, address: `unix://${path}`, server };
 }
 
-/** Never answers. */
+/** A handler that never responds. */
 export const hangs = (): void => {};
-/** Promises more than it sends, then closes. */
+/** A handler that sends less than its Content-Length and then closes the connection. */
 export const closesMidAnswer = (_: IncomingMessage, response: ServerResponse): void => {
   response.writeHead(200, { 'Content-Length': '1000' });
   response.write('[{"Id"', () => response.destroy());

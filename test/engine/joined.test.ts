@@ -23,7 +23,7 @@ async function joined(...hosts: readonly { readonly address: string }[]) {
   return engine;
 }
 
-test('containers of one name are told apart by their host, and a call goes to the one that has it', async () => {
+test('containers with the same name are distinguished by host, and calls are routed to the right one', async () => {
   const [a, b] = [await host('a.example.org'), await host('b')];
   const engine = await joined(a, b);
   await engine.control.kill(b.id);
@@ -32,12 +32,12 @@ test('containers of one name are told apart by their host, and a call goes to th
   expect(await engine.inspect('nowhere')).toBe(null);
 });
 
-test('machines of one name are two hosts', async () => {
+test('two machines with the same name are separate hosts', async () => {
   const listed = await (await joined(await host('debian'), await host('debian'))).list();
   expect(new Set(listed.map(({ container }) => container.name)).size).toBe(2);
 });
 
-test('what was on a host that is lost is not gone, so that its faults stay in the journal', async () => {
+test('containers of an unreachable host are not reported as gone, so their faults stay in the journal', async () => {
   const [a, b] = [await host('a'), await host('b')];
   const engine = await joined(a, b);
   await engine.list();
@@ -49,7 +49,7 @@ test('what was on a host that is lost is not gone, so that its faults stay in th
   await expect(engine.list()).rejects.toMatchObject({ kind: 'no-engine' });
 });
 
-test("a project's hosts are a list, or one; anything else is refused", () => {
+test("a project's hosts may be a list or a single address, and anything else is rejected", () => {
   const hosts = (text: string) => parseProjectFile(text, 'f', { WHO: 'ann' }).hosts;
   expect(hosts('hosts: [ssh://$WHO@a, ssh://b]')).toEqual(['ssh://ann@a', 'ssh://b']);
   expect(hosts('hosts: ssh://a')).toEqual(['ssh://a']);

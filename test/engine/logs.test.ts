@@ -18,7 +18,7 @@ async function connected(routes: Routes): Promise<Engine> {
 const never = new AbortController().signal;
 const inspected = (Tty: boolean, id = 'a') => ({ [`/containers/${id}/json`]: { Id: id, Config: { Tty } } });
 
-test('a log is asked for with both streams and stamps, in the range that is wanted', async () => {
+test('logs are requested with both streams, timestamps and the given range', async () => {
   const asked: string[] = [];
   const engine = await connected({
     ...inspected(false),
@@ -42,7 +42,7 @@ test('a log is asked for with both streams and stamps, in the range that is want
   expect(asked).toEqual([`${path}&follow=1&tail=10`, `${path}&since=1.000000002&until=3.000000004&follow=0`]);
 });
 
-test('a terminal has no frames; Podman says by a header that it is Podman', async () => {
+test('a log with a TTY is unframed, and Podman is detected by a response header', async () => {
   const podman = (_: unknown, response: ServerResponse) => response.setHeader('Libpod-Api-Version', '5.2.1').end();
   const engine = await connected({
     ...inspected(true),
@@ -56,25 +56,29 @@ test('a terminal has no frames; Podman says by a header that it is Podman', asyn
   }
 });
 
-test.each([true, false])('what does not exist, and what is refused, is said; followed: %o', async (follow) => {
-  const engine = await connected({
-    ...inspected(false),
-    ...inspected(false, 'none'),
-    '/containers/a/logs': (_: unknown, response: ServerResponse) => response.writeHead(500).end('{"message":"no"}'),
-    '/containers/none/logs': (_: unknown, response: ServerResponse) => response.writeHead(501).end('{"message":"no"}'),
-  });
-  await expect(engine.logs('none', { follow }, never)).rejects.toMatchObject({
-    kind: 'rejected',
-    message: 'its logging driver keeps nothing that can be read',
-  });
-  await expect(engine.logs('a', { follow }, never)).rejects.toMatchObject({
-    kind: 'rejected',
-    message: 'the engine refused (read logs)',
-  });
-  expect(isNotFound(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
-});
+test.each([true, false])(
+  'a missing container and a rejected request are reported as errors (follow: %o)',
+  async (follow) => {
+    const engine = await connected({
+      ...inspected(false),
+      ...inspected(false, 'none'),
+      '/containers/a/logs': (_: unknown, response: ServerResponse) => response.writeHead(500).end('{"message":"no"}'),
+      '/containers/none/logs': (_: unknown, response: ServerResponse) =>
+        response.writeHead(501).end('{"message":"no"}'),
+    });
+    await expect(engine.logs('none', { follow }, never)).rejects.toMatchObject({
+      kind: 'rejected',
+      message: 'its logging driver keeps nothing that can be read',
+    });
+    await expect(engine.logs('a', { follow }, never)).rejects.toMatchObject({
+      kind: 'rejected',
+      message: 'the engine refused (read logs)',
+    });
+    expect(isNotFound(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
+  },
+);
 
-test('an engine that hangs up before it has answered is said to have', async () => {
+test('a connection that the engine closes early is reported as an error', async () => {
   const engine = await connected({
     ...inspected(false),
     '/containers/a/logs': (_: unknown, response: ServerResponse) => response.destroy(),
@@ -84,7 +88,7 @@ test('an engine that hangs up before it has answered is said to have', async () 
   await expect(text((await cut.logs('a', {}, never)).stream)).rejects.toThrow('aborted');
 });
 
-test('a flood comes whole, and waits while nobody reads', async () => {
+test('a large log arrives intact, with backpressure while it is not being read', async () => {
   const flood = randomBytes(20 * 1024 * 1024);
   let sent = 0;
   const engine = await connected({
@@ -113,7 +117,7 @@ test('a flood comes whole, and waits while nobody reads', async () => {
   expect(hash(await buffer(stream))).toBe(hash(flood));
 });
 
-test('a signal ends the stream at either side', async () => {
+test('aborting the signal closes the stream on both sides', async () => {
   const ended = Promise.withResolvers<void>();
   const engine = await connected({
     ...inspected(false),

@@ -16,12 +16,12 @@ async function connected(routes: Routes): Promise<Engine> {
 }
 const published = { via: 'published', host: '0.0.0.0', port: 2379 } as const;
 
-test('what an engine elsewhere publishes is not dialled here, though its socket is here', async () => {
+test('ports published by a remote engine are not dialled locally, even if its socket is local', async () => {
   const { machine } = await connected({});
   expect([machine.name, await machine.reach(published)]).toEqual(['elsewhere', null]);
 });
 
-test('nor that of a machine of our name, whose processes are not here', async () => {
+test('an engine with the same host name is remote if its processes are not local', async () => {
   const Id = 'c0ffee'.repeat(10);
   const { local, machine } = await connected({
     '/info': { Name: hostname() },
@@ -31,17 +31,20 @@ test('nor that of a machine of our name, whose processes are not here', async ()
   expect([local, await machine.reach(published)]).toEqual([false, null]);
 });
 
-test.each([{}, { Name: '' }, { Name: ' ' }])('an engine that says %j still has a name to type', async (info) => {
-  const { machine, address } = await connected({ '/info': info });
-  expect(machine.name).toBe(address);
-});
+test.each([{}, { Name: '' }, { Name: ' ' }])(
+  'an engine whose info is %j still gets a name for confirmations',
+  async (info) => {
+    const { machine, address } = await connected({ '/info': info });
+    expect(machine.name).toBe(address);
+  },
+);
 
-test('an engine that answers its ping may take its time over its version', async () => {
+test('an engine that answers its ping gets a longer timeout for its version', async () => {
   const late = (_: unknown, response: ServerResponse) => setTimeout(() => response.end('{"Version":"5.4.2"}'), 3_200);
   expect(await (await connected({ '/_ping': 'OK', '/version': late })).version()).toContain('5.4.2');
 });
 
-test('a forwarder with a short backlog is dialled again', async () => {
+test("connecting is retried if a forwarder's backlog is full", async () => {
   const { path } = await httpEngine({ ...standard, '/_ping': 'OK' });
   const forward = `net.createServer((near) => stream.pipeline(near, net.connect('${path}'), near, () => {}))
     .listen({ path: '${path}.near', backlog: 1 }, () => console.log('ready'))`;
@@ -56,7 +59,7 @@ test('a forwarder with a short backlog is dialled again', async () => {
   expect(await asked).toEqual(Array(10).fill(null));
 });
 
-test('the docker command is told of TLS in its own words', async () => {
+test('TLS settings are translated to the environment variables of the docker CLI', async () => {
   expect(
     await clientEnvironment({ address: 'https://h:2376', source: '--host', certificates: '/c' }, null),
   ).toMatchObject({
@@ -66,7 +69,7 @@ test('the docker command is told of TLS in its own words', async () => {
   });
 });
 
-test("of a login the socket, the port and the machine's own addresses are taken, whatever else it prints", () => {
+test('the socket, port and machine addresses are parsed from ssh output, ignoring other text', () => {
   const output = `Welcome!\nclosed /var/run/docker.sock\nsocket /run/user/1000/podman/podman.sock\nport 2222
 2: eth0    inet 10.0.0.2/24 scope global eth0\n3: docker0    inet 172.17.0.1/16 brd\n2: eth0    inet6 fd00::2/64 scope global`;
   expect(farSideIn(output)).toEqual({

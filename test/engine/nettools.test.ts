@@ -11,7 +11,7 @@ import { chooseStack } from '../../source/systems/find/choose.ts';
 
 const image = 'paws-top/nettools:latest';
 
-/** Runs it with programs that note how they are called. `label`: of the image that is there; null: there is none. */
+/** Runs `ensureNettools` with fake programs that record calls. `label` is the existing image's label; null for no image. */
 async function ensured(world: { label: string | null; compose: boolean; fails?: boolean }) {
   const builds: { line: string; options: RunOptions }[] = [];
   const run: Run = async (argv, options = {}) => {
@@ -44,12 +44,12 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
 }
 const hash = () => contextHash(composeDir(), 'nettools', '');
 
-test('an image made from the files as they are is left alone', async () => {
+test('an up-to-date image is not rebuilt', async () => {
   expect(await ensured({ label: await hash(), compose: true })).toEqual({ builds: [], steps: [] });
 });
 
 test.each([null, 'another'])(
-  'with label %s it is built by Compose, with a label that says from what',
+  'with label %s, the image is built by Compose and labelled with its context hash',
   async (label) => {
     const { builds, steps } = await ensured({ label, compose: true });
     expect(builds.map(({ line }) => line)).toEqual(['docker compose --project-name paws-top-nettools --file - build']);
@@ -60,7 +60,7 @@ test.each([null, 'another'])(
   },
 );
 
-test('without Compose the builder gets the stages that are needed, and no other', async () => {
+test('without Compose, the builder gets only the stages that are needed', async () => {
   const { builds } = await ensured({ label: null, compose: false });
   expect(builds[0]?.line).toBe(
     `docker build --file - --target nettools --tag ${image} --label paws-top.context=${await hash()} ` +
@@ -71,14 +71,14 @@ test('without Compose the builder gets the stages that are needed, and no other'
   expect(builds[0]?.options.input).toContain('ARG BASE_IMAGE=');
 });
 
-test('why it could not be built is said', async () => {
+test("a failed build is reported with the builder's output", async () => {
   await expect(ensured({ label: null, compose: true, fails: true })).rejects.toMatchObject({
     kind: 'rejected',
     message: `building ${image} failed:\nfirst\nno space left`,
   });
 });
 
-test('a helper is no part of any stack', () => {
+test('a helper container is not part of any stack', () => {
   const helper = toDetails({
     Id: 'h1',
     Name: '/frosty',

@@ -1,4 +1,4 @@
-/** Passwords that a shell, a compose file or an env file would take for something else. */
+/** Passwords with characters that are special in a shell, a compose file or an env file. */
 export const odd = [
   'a$b',
   'a #b',

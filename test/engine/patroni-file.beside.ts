@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { lastingStack } from '../helpers/foreign-stack.ts';
 
-// A stack as others write it: what is to be known of its database stands in Patroni's file, and nowhere else.
+// A typical third-party stack, whose database settings exist only in Patroni's config file.
 
 const composeFile = `
 services:
@@ -30,7 +30,7 @@ postgresql:
 
 const stack = lastingStack('patroni-file', { 'compose.yaml': composeFile, 'patroni.yml': patroniFile });
 
-test("ports and password are read from Patroni's file by the command as it is shipped", async () => {
+test("the built CLI reads the ports and password from Patroni's config file", async () => {
   const report = await stack.told(
     ({ patroni }) => patroni?.members[0]?.postgres.reading === 'ok' && patroni.leader !== null,
     100_000,

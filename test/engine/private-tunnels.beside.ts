@@ -73,9 +73,9 @@ const forwardedPort = async (): Promise<number> => (await endpointOf(remote, red
 test.each([
   ['an exec tunnel', () => tunnelTo(local, redis.container.id, 6379)],
   ['an ssh forward', forwardedPort],
-])('%s serves this process, and neither another user nor another process', async (_, open) => {
+])('%s accepts connections from this process, but not from another user or process', async (_, open) => {
   const port = await open();
-  // At the same time, so that no connection can pass for one of ours.
+  // Connect concurrently, to check that no foreign connection is mistaken for one from this process.
   const uids = [otherUser, ownUser, otherUser, otherUser];
   const [others, own] = await Promise.all([
     Promise.all(uids.map((uid) => sendAs(uid, port, `SET reached ${uid}`))),
@@ -115,7 +115,7 @@ test('a forward keeps its port while ssh is down, and works after the next login
   expect([await sendOurselves(port, 'PING'), await forwardedPort()]).toEqual(['PONG', port]);
 });
 
-test('a large reply arrives whole although the server closes right after it', async () => {
+test('a large reply arrives intact even if the server closes immediately after it', async () => {
   const size = 16 * 2 ** 20;
   const target = await listen((socket) => socket.end(Buffer.alloc(size)));
   const port = await lineTo(sshd.address, sshd.env).forward('127.0.0.1', target);

@@ -5,7 +5,7 @@ import { environmentOf, listeners, processesBelow, toProcesses } from '../../sou
 import type { Control, Engine } from '../../source/engine/types.ts';
 import { noControl } from '../helpers/fake-control.ts';
 
-test('what the engine says of processes, whatever the order of its columns', () => {
+test("the engine's process table is parsed by column title", () => {
   const answer = {
     Titles: ['PID', 'UID', 'GID', 'COMMAND'],
     Processes: [['345', '5432', '999', '/usr/bin/python3 /usr/bin/patroni /patroni.yml']],
@@ -15,7 +15,7 @@ test('what the engine says of processes, whatever the order of its columns', () 
   expect(toProcesses({ Titles: null, Processes: null })).toEqual([]);
 });
 
-test('of this machine they are read without asking the engine', async () => {
+test('local processes are read from /proc without querying the engine', async () => {
   const script =
     "process.title = 'redis-server *:6379'; require('child_process').spawn('cat').on('spawn', () => console.log())";
   const parent = spawn(process.execPath, ['-e', script]);
@@ -30,7 +30,7 @@ test('of this machine they are read without asking the engine', async () => {
   expect(await processesBelow(2 ** 30)).toBeNull();
 });
 
-test('who listens for others: not what is connected, and not the loopback', () => {
+test('listening ports exclude established connections and loopback listeners', () => {
   const tables = `
   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 00000000:1F48 00000000:0000 0A 00000000:00000000 00:00000000 00000000  5432        0 14303791 1 0 100 0 0 10 0
@@ -41,7 +41,7 @@ test('who listens for others: not what is connected, and not the loopback', () =
   expect(listeners(tables)).toEqual([80, 8008]);
 });
 
-test('the environment of a process is asked for as its own user; where nobody says, it is not known', async () => {
+test("a process's environment is read as its own user, and is null if the process is not found", async () => {
   const users: unknown[] = [];
   const command: Control['command'] = async (_, argv, options) => {
     users.push(options?.user);

@@ -14,22 +14,22 @@ const found = async (text: string) =>
     ...(tls === false ? [] : ['tls']),
   ]);
 
-test('what is wrong is told without a part of a password', () => {
+test('the error about an unset variable reveals no part of the password', () => {
   const text = 'redis: { members: [a], password: "s3cr$et9" }';
   expect(() => parse(text)).toThrow(/"redis.password" names a variable that is not set; write \$\$/);
   expect(() => parse(text)).not.toThrow(/et9/);
 });
 
-test('nor of what a variable has put into the address of an application', () => {
+test("the error about an application URL does not reveal a variable's value", () => {
   expect(() => parse('app: "shop:$PASSWORD@10.0.0.1"')).toThrow(/^(?!.*word).*http:\/\//);
 });
 
-test('a $ is written twice, and one in a variable stays as it is', () => {
+test("$$ is a literal $, and a $ inside a variable's value is not expanded", () => {
   const settings = parse('redis: { members: [a], user: a$$b, password: $PASSWORD }').systems.redis?.settings;
   expect(settings).toEqual({ user: 'a$b', password: 'pa$$word' });
 });
 
-test('what has no value is not said', async () => {
+test('a setting without a value is treated as absent', async () => {
   const said = parse('redis:\n  members: [10.0.0.1]\n  password:\n  user:\nservices:\n');
   expect((await listedStack(said)).access[0]?.credentials).toEqual({ username: null, password: null });
   expect(said.services).toEqual({});
@@ -78,7 +78,7 @@ test.each([
   expect(() => parse(text)).toThrow(/^(?!.*unter2).*line \d/);
 });
 
-test('values stay as typed, anchors and merges work, and the last of two equal keys is used', () => {
+test('values are kept as typed, anchors and merges work, and the last duplicate key wins', () => {
   const { systems, apps } = parse(`redis: &r { members: [a], password: 0123, user: first, user: null }
 sentinel: { password: 1e3, <<: *r }
 app: { url: "http://$HOST/", status: 204, body: { n: 1, none: null } }`);
@@ -91,7 +91,7 @@ test.each(['', '# nothing yet\n', '---\n'])('%j is an empty file', (text) => {
   expect(parse(text)).toMatchObject({ systems: {}, services: {}, apps: [] });
 });
 
-test('any text is either accepted or refused with a line', () => {
+test('any text is either accepted or rejected with a line number', () => {
   const keys = 'redis services app notify hosts members postgres port url stack << __proto__ constructor'.split(' ');
   const pieces = [...keys.map((key) => `${key}: `), ...'{|}|[|]|, |\n|\n  |- |&a |*a |"|$X|a|1|? |!!set |~'.split('|')];
   fc.assert(
@@ -106,11 +106,11 @@ test('any text is either accepted or refused with a line', () => {
   );
 });
 
-test('yes is true, as Python has it', () => {
+test('`yes` is parsed as true, as in Python', () => {
   expect(parse('redis: { members: [a], tls: yes }').systems.redis?.settings).toEqual({ tls: true });
 });
 
-test('members at one address are told apart by their ports', async () => {
+test('members on the same host are distinguished by port', async () => {
   expect(await found('redis: ["10.0.0.1:7001", "10.0.0.1:7002", "10.0.0.2:7001"]')).toEqual([
     ['10.0.0.1:7001', '10.0.0.1', 7001],
     ['10.0.0.1:7002', '10.0.0.1', 7002],
@@ -118,7 +118,7 @@ test('members at one address are told apart by their ports', async () => {
   ]);
 });
 
-test('an address is taken in every form that it is written in', async () => {
+test('addresses are accepted in every supported format', async () => {
   expect(
     await found('etcd: { members: { a: "fe80::1", b: "[fe80::2]:2479", c: "https://10.0.0.3:2379/", d: "$HOST" } }'),
   ).toEqual([
@@ -138,7 +138,7 @@ test.each([
   ['10.0.0.1:7101', '10.0.0.1:7102', '127.0.0.1:7101', 'a'],
   ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103', undefined],
   ['10.0.0.1:7101', '10.0.0.2:7102', '127.0.0.1:7101', undefined],
-])('of the members a at %s and b at %s, the address %s means %s', async (a, b, address, name) => {
+])('with member a at %s and b at %s, the address %s resolves to %s', async (a, b, address, name) => {
   const { topology } = await listedStack(parse(`redis: { members: { a: "${a}", b: "${b}" } }`));
   expect(memberAt(topology.members, address)?.name).toBe(name);
 });
@@ -157,6 +157,6 @@ services: { cache: { sslmode: require } }`);
   expect(() => parse('sslmode: verify')).toThrow(/verify-full/);
 });
 
-test('a setting without a value is absent, also in a service that is called members', () => {
+test('a setting without a value is absent, even in a service named `members`', () => {
   expect(parse('services:\n  members:\n    port:\n    user: a').services.members?.settings).toEqual({ user: 'a' });
 });

@@ -11,7 +11,7 @@ function temporaryFolder() {
   return folder;
 }
 
-test('a folder that can’t be made is named, with what to set', async () => {
+test('the error for a folder that cannot be created names the folder', async () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'file'), '');
   const state = join(folder, 'file', 'paws-top');
@@ -30,7 +30,7 @@ test('a full disk is reported with the directory', async () => {
   });
 });
 
-test('engines have different keys, and spellings of one engine have the same', () => {
+test('different engines have different keys, and equivalent addresses have the same key', () => {
   const folder = temporaryFolder();
   symlinkSync(folder, join(folder, 'link'));
   expect(engineKey(`unix://${folder}/link/docker.sock`)).toBe(engineKey(`unix://${folder}/docker.sock`));

@@ -16,7 +16,7 @@ const frame = (stream: number, payload: string) => {
   return Buffer.concat([head, Buffer.from(payload)]);
 };
 
-test('stdout is taken out of its frames, however they are cut; stderr is dropped', async () => {
+test('stdout is extracted from its frames however they are chunked, and stderr is dropped', async () => {
   const bytes = Buffer.concat([frame(1, 'one '), frame(2, 'noise'), frame(1, ''), frame(1, 'zwö')]);
   for (const size of [1, 5, bytes.length]) {
     const connection = new PassThrough();
@@ -27,7 +27,7 @@ test('stdout is taken out of its frames, however they are cut; stderr is dropped
   }
 });
 
-test('what is written goes out as it is, and the end is handed on', async () => {
+test('written data is sent unchanged, and the end of the stream is forwarded', async () => {
   const [outgoing, incoming] = [new PassThrough(), new PassThrough()];
   const stream = demuxed(Duplex.from({ writable: outgoing, readable: incoming }));
   stream.end('hello');
@@ -35,14 +35,14 @@ test('what is written goes out as it is, and the end is handed on', async () => 
   stream.destroy();
 });
 
-test('a connection that breaks ends the stream with its error', async () => {
+test('a broken connection ends the stream with its error', async () => {
   const connection = new PassThrough();
   const read = text(demuxed(connection));
   connection.destroy(new Error('broken'));
   await expect(read).rejects.toThrow('broken');
 });
 
-test('files and links are read from a real tar, behind long names too', () => {
+test('files and links are read from a real tar archive, including those with long names', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tar-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const long = `${'n'.repeat(150)}.conf`;
@@ -62,7 +62,7 @@ async function* chunks(...parts: Buffer[]) {
   yield* parts;
 }
 
-test('lines are whole when a chunk ends within one, or within a character', async () => {
+test('lines stay intact when a chunk ends inside a line or a character', async () => {
   const bytes = Buffer.from('ä1\n\nzwei\nrest');
   const seen: string[] = [];
   const parts = chunks(bytes.subarray(0, 1), bytes.subarray(1, 6), bytes.subarray(6));
@@ -73,12 +73,12 @@ test('lines are whole when a chunk ends within one, or within a character', asyn
 const raw = (parts: object) => JSON.stringify({ Type: 'container', timeNano: 1e18, ...parts });
 const nameOf = (id: string) => (id === 'known' ? 'redis1' : '');
 
-test('a container that loses its network is told by name', () => {
+test("a network disconnect event carries the container's name", () => {
   const line = raw({ Type: 'network', Action: 'disconnect', Actor: { ID: 'net', Attributes: { container: 'known' } } });
   expect(toEvent(line, nameOf)).toMatchObject({ containerId: 'known', name: 'redis1', action: 'network-disconnect' });
 });
 
-test('Podman’s words become Docker’s', () => {
+test("Podman's event actions are translated to Docker's", () => {
   const action = (Action: string, Attributes = {}) =>
     toEvent(raw({ Action, Actor: { ID: 'x', Attributes } }), nameOf)?.action;
   expect(action('died')).toBe('die');
@@ -89,7 +89,7 @@ test('Podman’s words become Docker’s', () => {
   expect(action('health_status: unhealthy')).toBe('health_status: unhealthy');
 });
 
-test('what is not watched, or is no event, is nothing', () => {
+test('unwatched and invalid events are parsed as null', () => {
   const none = ['nonsense', 'null', '{}', raw({ Action: 'exec_die', Actor: { ID: 'x' } }), raw({ Action: 'kill' })];
   expect(none.map((line) => toEvent(line, nameOf))).toEqual(none.map(() => null));
 });
@@ -98,7 +98,7 @@ test.each([
   ['unhealthy', ['health_status: unhealthy']],
   ['restarted', ['die', 'start']],
   ['paused, which the engine takes for unhealthy without a word', ['pause', 'unpause']],
-])('a health is told once, and again after the container was %s', (_, between) => {
+])('a health status is reported once, and again after the container was %s', (_, between) => {
   const isNew = dropRepeatedHealth();
   const healthy = 'health_status: healthy';
   const events = [healthy, healthy, ...between, healthy, healthy].map((action) => {

@@ -27,14 +27,14 @@ test.each([
 test.each([
   ['Windows-1252', Buffer.from(`# first\n${text}`, 'latin1'), 2],
   ['UTF-16 without its mark', utf16.subarray(2), 1],
-])('%s is refused in words', async (_, bytes, line) => {
+])('%s is rejected with a clear message', async (_, bytes, line) => {
   await expect(read(bytes)).rejects.toMatchObject({
     kind: 'usage',
     message: `${path} is not in UTF-8, which line ${line} shows: save it as UTF-8`,
   });
 });
 
-test('a file that is not there is said to be so', async () => {
+test('a missing file is reported with its path', async () => {
   await expect(readText(join(folder, 'none'))).rejects.toMatchObject({
     kind: 'usage',
     message: `${join(folder, 'none')} cannot be read: no such file or directory`,

@@ -8,7 +8,7 @@ import { StackError } from '../../source/base/errors.ts';
 import { closeTunnels, forwardCommand, tunnelTo } from '../../source/engine/tunnel.ts';
 import type { Engine } from '../../source/engine/types.ts';
 
-/** An engine whose containers are this machine: what is to be run in one is run here. Tells how each run ended. */
+/** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
 function engineHere(): Engine & { exits: Promise<unknown>[] } {
   const exits: Promise<unknown>[] = [];
   const exec = async (_: string, [program = '', ...args]: readonly string[]) => {
@@ -43,14 +43,14 @@ async function through(engine: Engine, port: number) {
   return socket;
 }
 
-test('what goes in comes out on the other side, and back', async () => {
+test('data is forwarded in both directions', async () => {
   const engine = engineHere();
   const socket = await through(engine, await serverThat((data) => `<${data}>`));
   socket.write('PING');
   expect(String((await once(socket, 'data'))[0])).toBe('<PING>');
 });
 
-test('when the server closes, the client is told, and the process ends', async () => {
+test('when the server closes, the client connection and the process end', async () => {
   const engine = engineHere();
   const socket = await through(engine, await serverThat(() => null));
   socket.write('QUIT');
@@ -69,7 +69,7 @@ test('when the client closes, the process ends', async () => {
   expect(engine.exits).toHaveLength(1);
 });
 
-test('where nobody listens the connection is closed', async () => {
+test('the connection is closed if nothing listens on the target port', async () => {
   const engine = engineHere();
   const socket = await through(engine, 1);
   socket.resume();
@@ -78,7 +78,7 @@ test('where nobody listens the connection is closed', async () => {
   expect(engine.exits).toHaveLength(1);
 });
 
-test('an exec that is refused closes the connection', async () => {
+test('the connection is closed if the exec is rejected', async () => {
   const engine = { exec: () => Promise.reject(new Error('paused')) } as unknown as Engine;
   const socket = await through(engine, 1);
   socket.resume();
@@ -86,7 +86,7 @@ test('an exec that is refused closes the connection', async () => {
   expect(socket.bytesRead).toBe(0);
 });
 
-test('where the container is gone, the listener goes too, and the next call makes another', async () => {
+test('if the container is gone, its listener is closed and the next call creates a new one', async () => {
   const gone = new StackError('rejected', 'no such container', { cause: { statusCode: 404 } });
   const engine = { exec: () => Promise.reject(gone) } as unknown as Engine;
   const first = await tunnelTo(engine, 'c', 1);
@@ -96,7 +96,7 @@ test('where the container is gone, the listener goes too, and the next call make
   expect(await tunnelTo(engine, 'c', 1)).not.toBe(first);
 });
 
-test('the local port is the same until the engine is closed, then nobody listens there', async () => {
+test('the local port is reused until the engine is closed, and then refuses connections', async () => {
   const engine = engineHere();
   const first = await tunnelTo(engine, 'c', 6379);
   expect(await tunnelTo(engine, 'c', 6379)).toBe(first);
@@ -113,13 +113,13 @@ test('the local port is the same until the engine is closed, then nobody listens
   ).rejects.toMatchObject({ code: 'ECONNREFUSED' });
 });
 
-test('without bash there is a way by socat or a netcat', () => {
+test('without bash, the command falls back to socat or netcat', () => {
   expect(forwardCommand(6379).at(-1)).toMatch(
     /socat - TCP:127\.0\.0\.1:6379[\s\S]*nc 127\.0\.0\.1 6379[\s\S]*busybox nc/,
   );
 });
 
-test('a way that stands too late for who asked for it serves the next, without what the first has sent', async () => {
+test("an exec stream that opens too late for its client serves the next one, without the first one's data", async () => {
   const way = Promise.withResolvers<Duplex>();
   let asked = 0;
   const engine = { exec: () => (asked++ === 0 ? way.promise : new Promise(() => {})) } as unknown as Engine;
@@ -130,7 +130,7 @@ test('a way that stands too late for who asked for it serves the next, without w
   expect(String(await once(next, 'data'))).toBe('second');
 });
 
-test('a client that gave up before the way stood ends it, and nothing else', async () => {
+test('an exec stream is closed if its client disconnected before it opened', async () => {
   const way = Promise.withResolvers<Duplex>();
   const asked = Promise.withResolvers<void>();
   const exec = () => {
@@ -143,7 +143,7 @@ test('a client that gave up before the way stood ends it, and nothing else', asy
   await once(socket, 'close');
   const stream = new Duplex({ read() {}, write() {} });
   const ended = once(stream, 'close');
-  // The listener's side learns of it a turn of the loop later.
+  // The listener notices the disconnect one event loop turn later.
   setImmediate(() => setImmediate(() => way.resolve(stream)));
   await ended;
   expect(stream.destroyed).toBe(true);

@@ -22,7 +22,7 @@ const netDev = `Inter-|   Receive                                               
   eth1:1000 1    0    0    0     0          0         0  2000   1    0    0    0     0       0          0
 `;
 
-/** A root folder with the given files. */
+/** Creates a fake filesystem root with the given files. */
 function machine(files: Record<string, string>): string {
   const root = mkdtempSync(join(tmpdir(), 'root-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
@@ -63,7 +63,7 @@ const v2 = {
   [`sys/fs/cgroup/${scope}/memory.stat`]: 'anon 30000\nfile 20000\ninactive_file 5000\n',
 };
 
-test('processes killed for want of memory in a container that lives on', () => {
+test('OOM kills are counted in a container that keeps running', () => {
   const first = {
     [`sys/fs/cgroup/memory/docker/${id}/memory.oom_control`]: 'oom_kill_disable 0\nunder_oom 0\noom_kill 1\n',
   };
@@ -74,7 +74,7 @@ test('processes killed for want of memory in a container that lives on', () => {
   expect(outOfMemoryKills(id, 8, machine(v2))).toBeNull();
 });
 
-test('cgroup v1, beside an empty v2 hierarchy', () => {
+test('usage is read from cgroup v1 alongside an empty v2 hierarchy', () => {
   expect(opened(machine(v1))?.read()).toEqual({
     cpuNs: 123456789,
     memoryBytes: 30000,
@@ -83,7 +83,7 @@ test('cgroup v1, beside an empty v2 hierarchy', () => {
   });
 });
 
-test('cgroup v2', () => {
+test('usage is read from cgroup v2', () => {
   expect(opened(machine(v2))?.read()).toEqual({
     cpuNs: 123456000,
     memoryBytes: 45000,
@@ -92,7 +92,7 @@ test('cgroup v2', () => {
   });
 });
 
-test('values are read anew each time', () => {
+test('values are reread on every sample', () => {
   const root = machine(v2);
   const files = opened(root);
   files?.read();
@@ -100,7 +100,7 @@ test('values are read anew each time', () => {
   expect(files?.read().memoryBytes).toBe(55000);
 });
 
-test('a hierarchy of which only a part is mounted', () => {
+test('usage is read from a partially mounted hierarchy', () => {
   const root = machine({
     ...v2,
     'proc/7/cgroup': `0::/outer/${id}\n`,
@@ -112,14 +112,14 @@ test('a hierarchy of which only a part is mounted', () => {
   expect(opened(root)?.read().memoryBytes).toBe(45000);
 });
 
-test('a process of another container, of another machine, or with no files, is not read', () => {
+test('a process is not read if it is outside the container, not on this machine, or lacks a file', () => {
   expect(opened(machine({ ...v2, 'proc/7/cgroup': '0::/user.slice/session-1.scope\n' }))).toBe(null);
   expect(opened(machine(v2), 8)).toBe(null);
   const { [`sys/fs/cgroup/${scope}/cpu.stat`]: _, ...without } = v2;
   expect(opened(machine(without))).toBe(null);
 });
 
-test('mounts with options in front and behind', () => {
+test('mountinfo lines with optional fields and controller options are parsed', () => {
   const mounts = cgroupMounts('1 2 0:3 /a /b rw shared:1 master:2 - cgroup none rw,cpuset,memory\nbroken line\n');
   expect(mounts.get('memory')).toEqual({ point: '/b', root: '/a' });
 });
@@ -130,11 +130,11 @@ test('fields are found by their whole name', () => {
   expect(field('usage_usec 5\n', 'usage_usec')).toBe(5);
 });
 
-test('only a loopback is no network', () => {
+test('a container with only a loopback interface has no network counters', () => {
   expect(networkBytes('    lo: 1 1 0 0 0 0 0 0 1 1 0 0 0 0 0 0\n')).toEqual({ received: null, sent: null });
 });
 
-test('the cache that can be dropped does not count, unless it is more than all', () => {
+test('reclaimable cache is subtracted unless it exceeds the total', () => {
   expect([withoutCache(10, 4), withoutCache(10, null), withoutCache(10, 12)]).toEqual([6, 10, 10]);
 });
 
@@ -146,7 +146,7 @@ const sample = (atMs: number, cpuNs: number, received: number | null) => ({
   memoryBytes: 1,
 });
 
-test('rates come from two samples; 100 % is one core', () => {
+test('rates are computed from two samples, and 100 % is one core', () => {
   expect(toClaim(null, sample(0, 5, 5))).toEqual({
     ...{ cpuPercent: null, memoryBytes: 1, receivedBytesPerSecond: null, sentBytesPerSecond: null },
   });
@@ -156,7 +156,7 @@ test('rates come from two samples; 100 % is one core', () => {
   });
 });
 
-test('rates have no more digits than were measured', () => {
+test('rates are rounded to the measured precision', () => {
   expect(toClaim(sample(0, 0, 0), sample(3000, 1e7, 1000))).toMatchObject({
     cpuPercent: 0.33,
     receivedBytesPerSecond: 333,
@@ -164,7 +164,7 @@ test('rates have no more digits than were measured', () => {
   });
 });
 
-test('a counter that went backwards, no time, or no network gives no rate', () => {
+test('there is no rate if a counter decreased, no time passed, or there is no network', () => {
   expect(toClaim(sample(0, 10, null), sample(1000, 5, null))).toMatchObject({
     cpuPercent: null,
     sentBytesPerSecond: null,
@@ -172,7 +172,7 @@ test('a counter that went backwards, no time, or no network gives no rate', () =
   expect(toClaim(sample(5, 1, 1), sample(5, 2, 2))).toMatchObject({ cpuPercent: null });
 });
 
-test('stats of cgroup v1 and of a container that does not run', () => {
+test('cgroup v1 stats are parsed, and those of a stopped container throw', () => {
   const memory_stats = { usage: 100, stats: { total_inactive_file: 30, inactive_file: 1 } };
   expect(fromStats({ cpu_stats: { cpu_usage: { total_usage: 9 } }, memory_stats, networks: null }, 42)).toEqual({
     ...{ cpuNs: 9, memoryBytes: 70, received: null, sent: null, atMs: 42 },
@@ -182,7 +182,7 @@ test('stats of cgroup v1 and of a container that does not run', () => {
   ).toThrow(/does not run/);
 });
 
-test('stats as Docker 20.10 answers them', () => {
+test('a stats response from Docker 20.10 is parsed', () => {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', 'stats.json');
   const claim = fromStats(JSON.parse(readFileSync(file, 'utf8')), 0);
   expect(claim).toMatchObject({ cpuNs: expect.any(Number), received: expect.any(Number), sent: expect.any(Number) });
@@ -191,7 +191,7 @@ test('stats as Docker 20.10 answers them', () => {
   expect(claim.memoryBytes).toBeLessThan(50e6);
 });
 
-test('files are opened once for a process, and closed when it is gone, no longer wanted, or the engine is', async () => {
+test('files are opened once per process, and closed when it exits, is no longer sampled, or the sampler closes', async () => {
   const log: string[] = [];
   const open = (name: string, pid: number): CgroupFiles => {
     log.push(`open ${name} ${pid}`);

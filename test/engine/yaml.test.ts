@@ -2,15 +2,15 @@ import process from 'node:process';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseYaml } from '../../source/engine/yaml.ts';
 
-test('what its language allows is read: merged maps, tags of its own', () => {
+test('merge keys and custom tags are accepted', () => {
   const warned = vi.spyOn(process, 'emitWarning');
   onTestFinished(() => warned.mockRestore());
   const text = 'base: &base { port: 5444 }\ndb: { <<: *base, password: !vault hidden }';
   expect(parseYaml(text)).toMatchObject({ db: { port: 5444, password: 'hidden' } });
-  expect(warned).not.toHaveBeenCalled(); // its warnings quote the line, password and all
+  expect(warned).not.toHaveBeenCalled(); // a warning would quote the line, including the password
 });
 
-test('of a key that stands there twice the last counts', () => {
+test('the last duplicate key wins', () => {
   expect(parseYaml('port: 1\nport: 2')).toEqual({ port: 2 });
 });
 
@@ -25,11 +25,11 @@ test.each([
   ['a list', '- secret'],
   ['no more than a word', 'secret'],
   ['nothing', ''],
-])('%s is as good as no file', (_, text) => {
+])('%s is parsed as null', (_, text) => {
   expect(parseYaml(text)).toBe(null);
 });
 
-test('a template, and what stands in it, is not warned of on the terminal', () => {
+test("template syntax causes no warning that would print the file's content", () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   expect(parseYaml('scope: demo\npassword: {{ secret }}\n')).toMatchObject({ scope: 'demo' });

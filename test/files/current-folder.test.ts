@@ -35,7 +35,7 @@ function redis(service: string, project: string, labels: Record<string, string>)
 }
 const shipped = (service = 'redis1') =>
   redis(service, 'paws', { [folderLabel]: elsewhere(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });
-/** Without the members that the shipped compose file expects but that have no container here. */
+/** Discovers the stack, omitting members that the shipped compose file expects but that have no container. */
 async function look(project: string, ...all: ContainerDetails[]) {
   const { topology, access } = await survey(await fakeEngine(all).connect(), all, { project });
   const missing = topology.containers.filter(({ state }) => state === 'missing').map(({ name }) => name);
@@ -43,7 +43,7 @@ async function look(project: string, ...all: ContainerDetails[]) {
 }
 
 describe('.paws-top.yaml in the current directory', () => {
-  test('applies to the shipped stack, on top of a file in the package', async () => {
+  test('applies to the shipped stack and overrides a file in the package', async () => {
     writeFileSync(elsewhere('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
     const { access } = await look('paws', shipped(), shipped('redis2'));
@@ -86,7 +86,7 @@ describe('.env in the current directory', () => {
     return readShippedSettings(here(), {});
   };
 
-  test("gives the shipped stack's settings and nothing of an application", async () => {
+  test("provides the shipped stack's settings and ignores an application's variables", async () => {
     const text = 'COMPOSE_PROJECT_NAME=shop\nnot a variable\nPG=15432\nA="open\nexport PAWS_POSTGRES1_PORT=$PG\n';
     expect(await read(text)).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
     expect(await read(`${text}PAWS_PROJECT=`.replaceAll('\n', '\r'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });

@@ -33,7 +33,7 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
-/** Changes to a directory with this file in it. */
+/** Changes to a new directory, and writes the file there if `text` is given. */
 function enter(folder: string, text?: string, name = '.paws-top.yaml'): void {
   mkdirSync(join(root, folder), { recursive: true });
   process.chdir(join(root, folder));

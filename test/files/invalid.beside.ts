@@ -21,7 +21,7 @@ const state = mkdtempSync(join(tmpdir(), 'paws-top-invalid-'));
 afterAll(() => rmSync(state, { recursive: true }));
 const run = (...args: readonly string[]) => runCli([...args, '--project', project], { env: { XDG_STATE_HOME: state } });
 
-test('commands report a mistake in the project file, not an absent stack; down works in spite of it', async () => {
+test('commands report an invalid project file rather than a missing stack, and down still works', async () => {
   const folder = await stack.folder();
   writeFileSync(join(folder, '.paws-top.yaml'), 'services:\n  cache: { pasword: x }\n');
   for (const args of [['events'], ['events', '--follow'], ['backup', join(state, 'backup.sql')]]) {

@@ -34,7 +34,7 @@ const commands = [
   [['doctor', '--config'], 64],
 ] as const;
 
-test.each(Object.entries(inputs))('%s is refused within 2 s and 200 MB', async (_, path) => {
+test.each(Object.entries(inputs))('%s is rejected within 2 s and 200 MB of memory', async (_, path) => {
   for (const [args, expected] of commands) {
     const { code, stdout, stderr, ms } = await runCli([...args, path], {
       env: { ...env, NODE_OPTIONS: `--import=${reportPeak}` },

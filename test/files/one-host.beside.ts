@@ -10,7 +10,7 @@ import { runCli } from '../helpers/cli.ts';
 import { postgresBin } from '../helpers/postgres-server.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
 
-// Real servers as plain processes on several ports of the loopback, watched with --config.
+// Real servers run as plain processes on several loopback ports, and are monitored with --config.
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-one-host-'));
 chmodSync(folder, 0o777);
@@ -77,7 +77,7 @@ describe('Redis with Sentinels', () => {
     ['{ break: kill, target: n9 }', /line 3: there is no member "n9"/],
     ['{ drill: redis-switchover, expect: { patroni: { outage: 5s } } }', /line 3: .*has no patroni/],
     ['{ drill: redis-switchover, expect: { app: { outage: 5s } } }', /line 3: .*no application/],
-  ])('a drill file with the late step %s is refused before anything is changed', async (step, problem) => {
+  ])('a drill file with the invalid later step %s is rejected before anything is changed', async (step, problem) => {
     const file = write('drill.yaml', `steps:\n  - drill: redis-switchover\n  - ${step}\n`);
     const { code, stderr } = await run(config, 'drill', '--file', file, '--yes-remote');
     expect([code, stderr]).toEqual([64, expect.stringMatching(problem)]);

@@ -10,7 +10,7 @@ import { projectSchema } from '../../source/engine/files/project-schema.ts';
 const root = join(import.meta.dirname, '..', '..');
 type JsonSchema = z.core.JSONSchema.BaseSchema;
 
-/** Describes what a user types, before any conversion. Draft 7 is what yaml-language-server knows best. */
+/** Describes the user's input before any conversion. yaml-language-server supports draft 7 best. */
 const toJsonSchema = (schema: z.ZodType): JsonSchema =>
   z.toJSONSchema(schema, { io: 'input', target: 'draft-7', reused: 'ref' });
 
@@ -60,6 +60,6 @@ test.each([
   ['drill', fixture('no-unit'), false],
   ['drill', 'steps: [{ break: kill }]', false],
   ['drill', 'steps: [{ drill: cascade, expect: { redis: { outtage: 1s } } }]', false],
-] as const)('an editor with the %s schema judges example %# correctly', (name, text, isValid) => {
+] as const)('the %s JSON schema accepts or rejects example %# correctly', (name, text, isValid) => {
   expect(z.fromJSONSchema(schemas[name]).safeParse(parse(text)).success).toBe(isValid);
 });

@@ -13,38 +13,38 @@ import {
 
 const demo = recorded('../demo/demo.paws').snapshots;
 const troubles = recorded('troubles.paws');
-/** The stack of `replay demo` before anything is broken, when all have answered twice. */
+/** The stack of `replay demo` before any fault, after all members have responded twice. */
 const healthy = demo.find(({ at }, _, [first]) => at - (first?.at ?? at) > 5_000) as Snapshot;
 
-test('the plans of all drills', async () => {
+test('the plans of all drills match the golden files', async () => {
   await expect(await plansOn(healthy, { json: false })).toMatchFileSnapshot('plans.txt');
   const ids = ['patroni-leader-kill', 'redis-switchover', 'cascade'];
   await expect(await plansOn(healthy, { json: true, ids })).toMatchFileSnapshot('plans-json.txt');
 });
 
-test('what stands in the way of drills', async () => {
+test('the reasons that block drills match the golden file', async () => {
   await expect(obstaclesIn(troubles.snapshots)).toMatchFileSnapshot('obstacles.txt');
 });
 
-test('the plans of changing the profile', async () => {
+test('the plans for profile changes match the golden file', async () => {
   const plans = [healthy, ...troubles.snapshots.filter(({ profile }) => profile === 'minimal')].map(profilePlansOn);
   await expect(plans.join('\n')).toMatchFileSnapshot('profiles.txt');
 });
 
-test('the menus of each kind of member, of profiles and of drills', { timeout: 60_000 }, async () => {
+test('the menus for members, profiles and drills match the golden file', { timeout: 60_000 }, async () => {
   const keys = ['1x', '2x', '3x', '3Gx', '4x', '4Gx', 'P', '!'];
   await expect(await menusOn(healthy, keys)).toMatchFileSnapshot('menus.txt');
 });
 
-test('what actions say before they are done', async () => {
+test('the action previews match the golden file', async () => {
   await expect(await previewsOn([healthy, ...troubles.snapshots])).toMatchFileSnapshot('previews.txt');
 });
 
-test('what the doctor finds', async () => {
+test("the doctor's findings match the golden file", async () => {
   await expect(diagnoses()).toMatchFileSnapshot('doctor.txt');
 });
 
-test('what is told of what was seen, without what members tell by themselves', async () => {
+test('the events derived from snapshots, excluding those pushed by members, match the golden file', async () => {
   const lines = toldOf(demo).map(({ at, source, subject, level, text, fact }) => {
     const known = fact === null ? '' : ` (${fact.topic}: ${fact.value})`;
     return `${new Date(at).toISOString()} ${level} ${source} ${subject ?? '–'}: ${text}${known}\n`;
@@ -52,7 +52,7 @@ test('what is told of what was seen, without what members tell by themselves', a
   await expect(lines.join('')).toMatchFileSnapshot('told.txt');
 });
 
-test('of the same snapshots the same is told as when they were recorded', () => {
+test('replaying the snapshots produces the same events as when they were recorded', () => {
   expect(troubles.events.length).toBeGreaterThan(100);
   expect(toldOf(troubles.snapshots)).toEqual(troubles.events);
 });

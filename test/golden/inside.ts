@@ -1,6 +1,6 @@
 /**
- * What people see and nobody can ask for from outside without an engine. Of the tests here only this file names modules: where one of
- * them goes, a line changes here, and what is kept stays as it is.
+ * Produces user-visible output that the CLI cannot produce without an engine. This is the only golden test helper that
+ * imports source modules, so moving a module changes one line here and leaves the golden files unchanged.
  */
 
 import { join } from 'node:path';
@@ -40,7 +40,7 @@ const systems = await operated();
 
 export type { Snapshot };
 
-/** What a recording has seen, oldest first, and what was told of it then. */
+/** Loads a recording's snapshots, oldest first, and its recorded events. */
 export function recorded(file: string) {
   const { past, events, close } = openRecording(join(import.meta.dirname, file));
   const snapshots: Snapshot[] = [];
@@ -52,7 +52,7 @@ export function recorded(file: string) {
   return { snapshots, events };
 }
 
-/** What is told of a stack that is seen so, one after the other. */
+/** Derives the events for a sequence of snapshots. */
 export function toldOf(snapshots: readonly Snapshot[]) {
   const log = createEventLog();
   let before: Known | null = null;
@@ -71,7 +71,7 @@ const drilling: Drilling = {
   run: () => Promise.reject(new Error('nothing is broken here')),
 };
 
-/** `drill ID --dry-run` of all that this stack is offered, or of these. */
+/** Returns the output of `drill ID --dry-run` for the given `ids`, or for all drills available on this stack. */
 export async function plansOn(snapshot: Snapshot, how: { readonly json: boolean; readonly ids?: readonly string[] }) {
   const seen = { snapshot, report: report(snapshot) };
   const watch = { latest: () => seen, until: async () => seen, refresh: async () => {}, stop: async () => {} };
@@ -91,7 +91,7 @@ export async function plansOn(snapshot: Snapshot, how: { readonly json: boolean;
   return written.join('\n');
 }
 
-/** What stands in the way of drills in stacks like these, each sentence with the first drill that says it. */
+/** Lists the distinct reasons that block drills in these snapshots, each with the first drill that reports it. */
 export function obstaclesIn(worlds: readonly Snapshot[]): string {
   const left = { drill: 'cascade', what: 'kill of etcd1' } as JournalEntry;
   const busy = { ...noFacts, netem: false, journal: [left], running: { pid: 1, drill: 'cascade' } };
@@ -115,7 +115,7 @@ const serviceLine = (name: string) =>
   `  ${name}: {image: x, mem_limit: 192m, profiles: [full${core.has(name) ? ', minimal' : ''}]}\n`;
 const composeFile = parseComposeFile(`services:\n${services.map(serviceLine).join('')}`, {}) as ComposeFile;
 
-/** `profile NAME --dry-run` from this stack to smaller and larger ones. */
+/** Returns the output of `profile NAME --dry-run` for changing this stack to the minimal and the full profile. */
 export const profilePlansOn = (snapshot: Snapshot): string =>
   ['minimal', 'full']
     .map((wanted) => {
@@ -138,7 +138,7 @@ export const profilePlansOn = (snapshot: Snapshot): string =>
 
 const menu = /^.*(Actions|Profiles|Break something) ──[\s\S]*/m;
 
-/** The menus that the screen opens on these keys, each without the screen around it. */
+/** Returns the menu that each key sequence opens, without the surrounding screen. */
 export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promise<string> {
   const actions = createActions({
     table: () => catalogue,
@@ -172,8 +172,8 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
 }
 
 /**
- * What each action says before it is done, in the first of these stacks in which it can be done: to everybody it is for, but once where
- * it is the same but for the name.
+ * Returns each action's preview for each of its targets, using the first snapshot in which the action is available.
+ * Previews that differ only in the target's name are listed once.
  */
 export async function previewsOn(worlds: readonly Snapshot[]): Promise<string> {
   const { access } = await fakePatroni({ config: { ttl: 20, postgresql: { parameters: {} } } });
@@ -210,7 +210,7 @@ function targetsOf({ scope, system }: Action): readonly Target[] {
   return services.map(service).filter((target) => scope === 'container' || target.system === (system ?? target.system));
 }
 
-/** What the doctor finds in each of the ways to be ill that its tests know. */
+/** Returns the doctor's findings for all the unhealthy cases in its tests. */
 export function diagnoses(): string {
   const { machine, engine } = healthyMachine;
   const when = { at: 0, tookMs: 1_000 };

@@ -1,15 +1,15 @@
 import { beforeAll, test } from 'vitest';
 import { build, typed, walked } from './outside.ts';
 
-/** Nothing here is about time, and the machine may be busy. */
+/** A generous timeout: these tests do not measure time, and the machine may be busy. */
 const patienceMs = 90_000;
 
 beforeAll(build, patienceMs);
 
 const words = 'up down profile status drill heal logs events record replay doctor backup restore keys completion help';
-/** Moments of `replay demo`: before the leader is killed, without one, with another one, and redundant again. */
+/** Times in `replay demo`: before the leader is killed, with no leader, with a new leader, and with redundancy restored. */
 const failover = ['+2s', '+11s', '+33s', '+51s'];
-/** Of troubles.paws (record.ts): the next one each ten seconds. */
+/** Times in troubles.paws (see record.ts), which has a new scenario every ten seconds. */
 const troubles = Array.from({ length: 31 }, (_, index) => `+${index * 10 + 5}s`);
 
 const commands: Readonly<Record<string, readonly string[]>> = {
@@ -43,12 +43,12 @@ const commands: Readonly<Record<string, readonly string[]>> = {
   refused: [
     ...['nonsense', 'help nonsense', 'status --frm x', 'status extra', 'status --timeout x', 'completion', 'replay'],
     ...['replay missing.paws', 'status --at +5s', 'status --from demo --at +5h', 'record demo'],
-    ...['status', 'drill', 'events', 'logs', 'profile minimal'], // there is no engine
+    ...['status', 'drill', 'events', 'logs', 'profile minimal'], // these fail because there is no engine
   ],
 };
 
 test.concurrent.for(Object.entries(commands))(
-  'what is printed: %s',
+  'the CLI output matches the golden file: %s',
   { timeout: patienceMs },
   async ([name, lines], { expect }) => {
     await expect(await typed(lines)).toMatchFileSnapshot(`${name}.txt`);
@@ -57,13 +57,13 @@ test.concurrent.for(Object.entries(commands))(
 
 const details = ['1 Enter', 'q 2 Enter', 'q 3 Enter', 'q 4 Enter', 'q 4 G Enter'];
 const panes = ['q 2 z', 'z 3 z', 'z 4 z'];
-/** From event to event: while all is well, without a leader, and with a new one that has no sync standby yet. */
+/** Steps through the events: healthy, without a leader, and with a new leader that has no sync standby yet. */
 const demo = ['] <', ...details, ...panes, 'z ]', '> > > > > >', '5 z', 'z v', 'q !', 'q :'];
 
 test.concurrent.for([
   { name: 'screens-120x40', recording: 'demo', size: [120, 40], steps: demo },
   { name: 'screens-80x24', recording: 'demo', size: [80, 24], steps: demo },
-  // All that is known of somebody, and all keys, without scrolling.
+  // Tall enough to show all details of a member, and all keys, without scrolling.
   { name: 'screens-80x160', recording: 'demo', size: [80, 160], steps: ['] > > > > > >', ...details, 'q ?'] },
   {
     name: 'screens-troubles',
@@ -71,7 +71,11 @@ test.concurrent.for([
     size: [80, 24],
     steps: ['.', ...troubles.slice(1, 18).map(() => '. .')],
   },
-] as const)('what is drawn: $name', { timeout: patienceMs }, async ({ name, ...walk }, { expect }) => {
-  const file = `${import.meta.dirname}/${name}.txt`;
-  await expect(await walked(walk, file)).toMatchFileSnapshot(file);
-});
+] as const)(
+  'the screens match the golden file: $name',
+  { timeout: patienceMs },
+  async ({ name, ...walk }, { expect }) => {
+    const file = `${import.meta.dirname}/${name}.txt`;
+    await expect(await walked(walk, file)).toMatchFileSnapshot(file);
+  },
+);

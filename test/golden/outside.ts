@@ -7,19 +7,19 @@ import { openTerminal, plainEnvironment } from '../helpers/pty.ts';
 
 const run = promisify(execFile);
 
-/** What is held is what source/ says now, not what was built some time ago. */
+/** Rebuilds the CLI if source/ is newer, so that the golden files are compared with the current code. */
 export async function build(): Promise<void> {
   const root = join(import.meta.dirname, '..', '..');
   const source = join(root, 'source');
   const newest = Math.max(
     ...readdirSync(source, { recursive: true, encoding: 'utf8' }).map((name) => timeOf(join(source, name))),
   );
-  // Others may be running what was built.
+  // Build only if necessary, because other tests may be running the built files.
   if (newest > timeOf(join(root, 'dist', 'cli.js'))) await run(process.execPath, [join(root, '.esbuild.mjs')]);
 }
 const timeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
-/** Somewhere that is the same on every machine: no engine, nothing that earlier runs have left, one time zone and language. */
+/** Runs `use` in a reproducible environment: no engine, no state from earlier runs, and a fixed time zone and locale. */
 async function anywhere<T>(use: (where: { cwd: string; env: Record<string, string> }) => Promise<T>): Promise<T> {
   const cwd = mkdtempSync(join(tmpdir(), 'paws-top-golden-'));
   copyFileSync(join(import.meta.dirname, 'troubles.paws'), join(cwd, 'troubles.paws'));
@@ -32,7 +32,7 @@ async function anywhere<T>(use: (where: { cwd: string; env: Record<string, strin
   }
 }
 
-/** What these command lines print, how they exit, and what is in the reports that they write. */
+/** Runs the command lines and returns their output, their exit codes and the content of the reports they write. */
 export const typed = (lines: readonly string[]): Promise<string> =>
   anywhere(async (where) => {
     const typist = join(import.meta.dirname, 'typed.ts');
@@ -45,20 +45,20 @@ export const typed = (lines: readonly string[]): Promise<string> =>
 export type Walk = {
   readonly recording: string;
   readonly size: readonly [columns: number, rows: number];
-  /** For each screen the keys that lead there from the one before, by their names. */
+  /** One entry per screen: the space-separated names of the keys that lead to it from the previous screen. */
   readonly steps: readonly string[];
 };
 
 /**
- * The screens of `replay` that one comes by. What takes a while to be read is drawn when it is there, so a screen is taken as soon as
- * it is the one that `file` has, and is another one if it has not become that in time.
+ * Presses keys in `replay` and captures each screen. Some content loads asynchronously, so a screen is captured as soon
+ * as it matches `file`, or else after a timeout.
  */
 export const walked = ({ recording, size: [columns, rows], steps }: Walk, file: string): Promise<string> =>
   anywhere(async (where) => {
     const kept = existsSync(file) ? readFileSync(file, 'utf8') : '';
     const terminal = openTerminal({ args: ['replay', recording, '--speed', '0.25'], columns, rows, ...where });
     try {
-      await terminal.waitFor(() => terminal.leftovers().includes('bracketed paste')); // what is typed before is echoed
+      await terminal.waitFor(() => terminal.leftovers().includes('bracketed paste')); // earlier keys would be echoed
       let patienceMs = 5_000;
       const all: string[] = [];
       for (const [index, keys] of steps.entries()) {
@@ -67,7 +67,7 @@ export const walked = ({ recording, size: [columns, rows], steps }: Walk, file: 
         await terminal
           .waitFor(() => kept.includes(told()), patienceMs)
           .catch(() => {
-            patienceMs = 2_000; // the test fails, and the others are there for the difference
+            patienceMs = 2_000; // the test has failed; later screens only add to the diff
           });
         all.push(told());
       }

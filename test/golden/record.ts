@@ -1,8 +1,9 @@
 /**
- * Writes the recording from which the net reads what `replay demo` does not have, a situation each ten seconds and a healthy
- * stack between; the file is kept, so that what was recorded once is read by whatever comes later:
+ * Writes the recording that gives the golden tests the scenarios missing from `replay demo`: one every ten seconds,
+ * with a healthy stack in between. The file is committed, which also checks that later versions can read old
+ * recordings.
  *
- *   node test/golden/record.ts test/golden/troubles.paws
+ * Usage: node test/golden/record.ts test/golden/troubles.paws
  */
 
 import type { Problem } from '../../source/base/errors.ts';
@@ -33,7 +34,7 @@ const sick = (...members: readonly string[]) =>
     })),
   );
 
-/** Asked, and not answered as one should. */
+/** Makes a member's probe fail with the given problem. */
 const answering =
   (member: string, kind: Problem['kind'], message: string): s.Modifier =>
   (snapshot) =>
@@ -47,7 +48,7 @@ const replication = [
 ];
 const elsewhere = { address: '10.9.8.7:6379' };
 
-/** The first 18 have one trouble each. The others have one in each system, so that the rules' words are all there. */
+/** The first 18 have one problem each. The rest have one per system, so that every rule's message is covered. */
 const situations: readonly Snapshot[] = [
   // etcd
   having(s.stopped('etcd1')),
@@ -199,14 +200,14 @@ const situations: readonly Snapshot[] = [
     s.stopped('sentinel1'),
     s.stopped('sentinel2'),
   ),
-  // all is well, and others lead
+  // healthy, with different leaders
   s.healthySnapshot(
     { intervalMs: everyMs },
     { etcdLeader: 'etcd3', patroniLeader: 'patroni1', syncStandbys: ['patroni2'], timeline: 8, redisMaster: 'redis2' },
   ),
 ];
 
-/** All moments in it so much later, but for when containers were started. */
+/** Shifts all timestamps in a snapshot by `ms`, except the start times of containers. */
 const later = (snapshot: Snapshot, ms: number): Snapshot =>
   JSON.parse(JSON.stringify(snapshot), (key, value) =>
     typeof value === 'number' && Math.abs(value - s.now) < 86_400_000 && key !== 'startedAt' ? value + ms : value,

@@ -1,8 +1,8 @@
 /**
- * Types command lines into the built command, one after the other in one process, and prints what each printed and how it would have
- * ended: as many starts of Node would take ten times as long.
+ * Runs command lines through the built CLI in one process, and prints each one's output and exit code. Starting Node
+ * for each would take ten times as long.
  *
- *   node test/golden/typed.ts 'status --from demo' keys
+ * Usage: node test/golden/typed.ts 'status --from demo' keys
  */
 
 import { enableCompileCache } from 'node:module';
@@ -13,7 +13,7 @@ const print = stdout.write.bind(stdout);
 const told: string[] = [];
 enableCompileCache();
 
-/** Stands in for a stream's `write`, whose last argument may be whom to tell that the text is out. */
+/** Replaces a stream's `write`, whose last argument may be a completion callback. */
 const into = (lines: string[], mark: string) =>
   ((text: string | Uint8Array, ...rest: readonly unknown[]): boolean => {
     lines.push(

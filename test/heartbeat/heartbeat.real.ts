@@ -11,7 +11,7 @@ import { ensureStack, eventually, okReport, ours } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
-/** Something that watches all day, as the screen does. */
+/** Starts a long-running paws-top process, which writes heartbeats as the screen does. */
 function watching(): ChildProcess {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-beat-'));
   const child = spawn(process.execPath, [cli, 'record', join(folder, 'recording'), ...ours], {
@@ -25,9 +25,9 @@ function watching(): ChildProcess {
   return child;
 }
 
-test('a killed paws-top leaves a large object and a field, which the next one removes; in the end nothing is left', async () => {
+test('the next paws-top removes the large object and hash field left by a killed one, and cleans up its own', async () => {
   const { patroni, redis } = await okReport();
-  /** Whose there are, of these; others may be watching, too. */
+  /** Returns which of these processes have heartbeat entries. Other paws-top processes may be running too. */
   const left = async (...children: readonly ChildProcess[]) => {
     const rows = decodeURIComponent(await sql(patroni?.leader ?? '', markersSql('heartbeat', 3)));
     const hash = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli hkeys paws-top:heartbeat | cat';

@@ -11,7 +11,10 @@ const way = (system: string, endpoint: object | null): Access =>
     tls: false,
   }) as unknown as Access;
 
-test.each(['patroni', 'redis', 'sentinel'])('%s: where no write can be sent, nothing is said', async (system) => {
-  expect(await prove(way(system, null))).toBeNull();
-  expect(await prove(way(system, { via: 'published', host: '127.0.0.1', port: 1 }))).toBeNull();
-});
+test.each(['patroni', 'redis', 'sentinel'])(
+  '%s: the result is null if the test write cannot be sent',
+  async (system) => {
+    expect(await prove(way(system, null))).toBeNull();
+    expect(await prove(way(system, { via: 'published', host: '127.0.0.1', port: 1 }))).toBeNull();
+  },
+);

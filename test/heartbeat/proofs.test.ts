@@ -6,7 +6,7 @@ import { report } from '../../source/stack/assess.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
-test('only an acknowledged test write cancels one that failed', async () => {
+test('only an acknowledged test write clears an earlier failed one', async () => {
   const healthy = report(healthySnapshot());
   const name = healthy.patroni?.leader ?? '';
   const failed = { member: name, since: 1, why: 'refused' };

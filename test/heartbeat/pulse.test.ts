@@ -3,7 +3,7 @@ import type { Access } from '../../source/engine/types.ts';
 import { keepPulse, type Notice, type Pulse } from '../../source/heartbeat/pulse.ts';
 import type { BeatAnswer, BeatLine } from '../../source/systems/kit/heartbeat.ts';
 
-/** A server as a client meets it. */
+/** The state of a fake server. */
 type Server = {
   up: boolean;
   writes: boolean;
@@ -76,7 +76,7 @@ afterEach(async () => {
   vi.useRealTimers();
 });
 
-test('a healthy member has one write a second in one place, over a new connection now and then, and nothing is told', async () => {
+test('a healthy member gets one overwrite per second, with occasional reconnects and no events', async () => {
   const before = servers.a?.beat ?? 0;
   await pass(60_000);
   expect((servers.a?.beat ?? 0) - before).toBe(60_000);
@@ -87,11 +87,11 @@ test('a healthy member has one write a second in one place, over a new connectio
   expect(pulse.state()).toEqual({ member: 'a', stoppedAt: null, why: null });
 });
 
-test('a killed leader is told with the moment of its death, the outage to a quarter of a second, and that nothing is lost', async () => {
+test('a killed leader is reported with its time of death, the downtime to within 250 ms, and no data loss', async () => {
   await pass(400);
   const killedAt = performance.now();
   kill('a');
-  (servers.b as Server).beat = servers.a?.beat ?? null; // it had everything
+  (servers.b as Server).beat = servers.a?.beat ?? null; // b is fully replicated
   await pass(3_000);
   expect(pulse.state()).toMatchObject({ stoppedAt: killedAt });
   await pass(18_100);
@@ -107,9 +107,9 @@ test('a killed leader is told with the moment of its death, the outage to a quar
   expect(pulse.state()).toEqual({ member: 'b', stoppedAt: null, why: null });
 });
 
-test('acknowledged writes that the new leader does not have are told as lost, and how many', async () => {
+test('acknowledged writes missing on the new leader are reported as data loss, with the period lost', async () => {
   const had = servers.a?.beat ?? 0;
-  await pass(3_000); // b does not get these
+  await pass(3_000); // these writes are not replicated to b
   (servers.b as Server).beat = had;
   kill('a');
   (servers.b as Server).writes = true;
@@ -117,13 +117,13 @@ test('acknowledged writes that the new leader does not have are told as lost, an
   expect(notices).toMatchObject([{ kind: 'back', member: 'b', lostMs: 3_000 }]);
 });
 
-test('what somebody removes while all is well is no loss', async () => {
+test('a value that is deleted while the member is healthy is not data loss', async () => {
   (servers.a as Server).beat = null;
   await pass(3_000);
   expect(notices).toEqual([]);
 });
 
-test('a write that hangs is waited for, told after some seconds, and leaves no second one behind', async () => {
+test('a hanging write is awaited rather than repeated, and is reported after a few seconds', async () => {
   const one = servers.a as Server;
   const opened = one.opened;
   one.hangs = true;
@@ -138,19 +138,19 @@ test('a write that hangs is waited for, told after some seconds, and leaves no s
   expect(notices.at(-1)).toMatchObject({ kind: 'back', member: 'a', lostMs: 0 });
 });
 
-test('a connection that is ended, and had again at once, is no outage', async () => {
+test('a connection that closes and is re-established immediately is not an outage', async () => {
   for (const end of ends.a?.splice(0) ?? []) end();
   await pass(5_000);
   expect(notices).toEqual([]);
 });
 
-test('a refusal is told with its words', async () => {
+test("a rejected write is reported with the server's error message", async () => {
   (servers.a as Server).refuses = 'MISCONF Redis is configured to save';
   await pass(3_000);
   expect(notices).toMatchObject([{ kind: 'stopped', why: 'MISCONF Redis is configured to save' }]);
 });
 
-test('nobody is left to write to: silence, and a new beginning later', async () => {
+test('with no members left, the heartbeat pauses without events and later starts afresh', async () => {
   kill('a');
   pulse.follow([]);
   await pass(10_000);
@@ -163,7 +163,7 @@ test('nobody is left to write to: silence, and a new beginning later', async () 
   expect(notices).toEqual([]);
 });
 
-test('the end removes what was written', async () => {
+test('closing the heartbeat removes the written value', async () => {
   await pulse.close();
   expect(servers.a?.beat).toBeNull();
   await pass(5_000);

@@ -15,19 +15,19 @@ const beating = (system: 'patroni' | 'redis', member: string, silentMs: number |
 };
 const texts = (of: ReturnType<typeof report>) => of.verdict.reasons.map(({ text }) => text);
 
-test('acknowledged writes change nothing of a healthy report', () => {
+test('acknowledged writes do not change a healthy report', () => {
   expect(beating('patroni', 'patroni2', null)).toEqual(report(healthy));
   expect(beating('redis', 'redis1', null)).toEqual(report(healthy));
 });
 
-test('a leader that says that all is well and acknowledges nothing is degraded, then down', () => {
+test('a leader that looks healthy but acknowledges no writes is degraded, then down', () => {
   const soon = beating('patroni', 'patroni2', 4_000);
   expect(soon.patroni).toMatchObject({ verdict: 'degraded', writable: false, unwrittenMs: 4_000 });
   expect(texts(soon)).toEqual(['patroni2 (leader) has acknowledged no write for 4 s: no answer']);
   expect(beating('patroni', 'patroni2', 12_000).verdict.level).toBe('down');
 });
 
-test('so is a Redis master', () => {
+test('a Redis master that acknowledges no writes is down', () => {
   const long = beating('redis', 'redis1', 75_000, 'NOREPLICAS Not enough good replicas to write.');
   expect(long.redis).toMatchObject({ verdict: 'down', unwrittenMs: 75_000 });
   expect(texts(long)).toEqual([
@@ -35,14 +35,14 @@ test('so is a Redis master', () => {
   ]);
 });
 
-test('a write that was acknowledged proves more than a Postgres that could not be asked', () => {
+test('an acknowledged write proves that the cluster is writable even if PostgreSQL could not be queried', () => {
   const unasked = h.having(healthy, h.silent('patroni2'));
   expect(report(unasked).patroni?.writable).toBeNull();
   const beat: Beat = { member: 'patroni2', since: null, why: null };
   expect(report({ ...unasked, heartbeat: { patroni: beat } }).patroni?.writable).toBe(true);
 });
 
-/** A Redis master is killed; `at` in seconds. */
+/** The events of a killed Redis master. `at` is in seconds. */
 const redisKill = (lostMs: number): StackEvent[] =>
   [
     {
@@ -96,7 +96,7 @@ const redisKill = (lostMs: number): StackEvent[] =>
     eventOf({ ...(one as Partial<StackEvent>), id: index + 1, at: one.at * 1_000, seenAt: one.at * 1_000 }),
   );
 
-test('an incident tells its outage by the writes, and whether acknowledged ones are lost', () => {
+test('an incident reports the downtime measured by writes, and whether acknowledged writes were lost', () => {
   const [kept] = incidentsOf(redisKill(0));
   expect(kept).toMatchObject({ outageMs: 3_400, lostMs: 0 });
   expect(kept && incidentText(kept)).toBe(

@@ -6,14 +6,14 @@ import { withMeans } from './stack-means.ts';
 
 const catalogue = await openCatalogue();
 
-/** Actions on the real stack, as the screen has them. */
+/** Runs actions on the real stack, as the screen does. */
 export type Acting = {
-  /** What the timeline was told. */
+  /** The messages that were sent to the timeline. */
   readonly told: readonly string[];
   readonly seen: () => Seen;
-  /** Resolves when it is seen so. */
+  /** Resolves when the stack state satisfies the condition. */
   readonly until: (fulfilled: (seen: Seen) => boolean, what: string) => Promise<Seen>;
-  /** As a person would who takes the first choice, or the one named. Resolves with how it ended. */
+  /** Runs an action with the given choice, or else the first one, as a user would. Resolves with the outcome. */
   readonly act: (id: string, how?: How) => Promise<Acted>;
 };
 type How = { readonly on?: string; readonly input?: string; readonly choice?: string };
@@ -43,7 +43,7 @@ export async function withActions<T>(use: (acting: Acting) => Promise<T>, projec
         const action = actions.list().find((one) => one.id === id);
         if (action === undefined) throw new Error(`no action is called ${id}`);
         const targets = [targetOf(action, on ?? null, seen())];
-        // A member whose answer is late for a moment stands in the way of some.
+        // Retry, because one late response from a member can briefly block some actions.
         const preview = await eventually(async () => {
           const shown = await actions.preview(action, targets, input, seen());
           return shown.refused === null ? shown : null;

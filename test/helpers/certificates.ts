@@ -3,14 +3,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** An authority, and a certificate of it for these hosts, which may serve and ask: `ca.pem`, `node.pem`, `node.key`. */
+/** Creates a CA and a server and client certificate for these hosts: `ca.pem`, `node.pem` and `node.key`. */
 export function certificatesFor(...hosts: readonly string[]): Readonly<Record<string, string>> {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-certificates-'));
   const openssl = (...args: readonly string[]) => execFileSync('openssl', args, { cwd: folder, stdio: 'pipe' });
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
   const names = ['localhost', ...hosts].map((host) => `DNS:${host}`).join();
   try {
-    // Python is strict on what a certificate has to say (VERIFY_X509_STRICT).
+    // Python requires these certificate extensions (VERIFY_X509_STRICT).
     const authority = ['-subj', '/CN=authority', '-addext', 'keyUsage=critical,keyCertSign,cRLSign'];
     openssl('req', '-x509', ...key, '-days', '2', ...authority, '-keyout', 'ca.key', '-out', 'ca.pem');
     openssl('req', ...key, '-subj', '/CN=member', '-keyout', 'node.key', '-out', 'node.csr');

@@ -1,11 +1,11 @@
-/** Headless Chromium, asked over its DevTools pipe; no library and no port. */
+/** Controls headless Chromium over its DevTools pipe, without a library or a port. */
 import { execFileSync, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 
 const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
-/** The browser's command. Installed by apt where it is missing and we may; else it throws. For `beforeAll`. */
+/** Returns the browser's command, installing it with apt if it is missing and permitted; else throws. For `beforeAll`. */
 export function ensureChromium(): string {
   const found = () => names.find((name) => has(name));
   if (found() === undefined && process.getuid?.() === 0 && has('apt-get')) {
@@ -36,16 +36,16 @@ type Answer = {
 };
 
 export type Page = {
-  /** Every address that was asked for, the page's own first. */
+  /** All requested URLs, starting with that of the page. */
   readonly requests: readonly string[];
-  /** What the console and the content policy complained of. */
+  /** Messages from the console log, including content security policy violations. */
   readonly complaints: readonly string[];
   evaluate<T>(expression: string): Promise<T>;
   resize(width: number, height: number): Promise<void>;
   dark(): Promise<void>;
 };
 
-/** Opens a page, loaded when this resolves; the browser is gone when the test is. */
+/** Opens a page and resolves once it has loaded. The browser is closed when the test ends. */
 export async function openPage(browser: string, url: string): Promise<Page> {
   const flags = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--remote-debugging-pipe'];
   const child = spawn(browser, [...flags, 'about:blank'], { stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'] });

@@ -14,13 +14,13 @@ export type CliOptions = {
   readonly stdin?: string;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly cwd?: string;
-  /** Instead of this Node and dist/cli.js. */
+  /** A program to run instead of this Node with dist/cli.js. */
   readonly command?: string;
-  /** Default 60 s; then it is killed, and `signal` says so. */
+  /** Default: 60 s. After that the process is killed, and the result's `signal` is set. */
   readonly timeoutMs?: number;
 };
 
-/** Runs the command as shipped, without a terminal, to its end. Never rejects because of an exit code. */
+/** Runs the built CLI to completion, without a terminal. Never rejects because of an exit code. */
 export async function runCli(args: readonly string[], options: CliOptions = {}): Promise<Finished> {
   const begun = performance.now();
   const child = spawn(options.command ?? process.execPath, options.command ? args : [cli, ...args], {

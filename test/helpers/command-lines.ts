@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** The command lines of all processes, those of containers on this machine included. */
+/** Returns the command lines of all processes, including those in local containers. */
 export const commandLines = (): readonly string[] =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -8,6 +8,6 @@ export const commandLines = (): readonly string[] =>
       try {
         return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
       } catch {
-        return ''; // it has ended
+        return ''; // the process has exited
       }
     });

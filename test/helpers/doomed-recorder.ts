@@ -5,7 +5,7 @@ import { createStore } from '../../source/monitor/store.ts';
 import { report as assess } from '../../source/stack/assess.ts';
 import { healthySnapshot } from './snapshots.ts';
 
-/** Records a stack into the file it is given, 20 times a second, until it is killed; prints when each snapshot was served. */
+/** Records 20 snapshots per second to the given file until it is killed, and prints the time of each. */
 const [path = ''] = process.argv.slice(2);
 const store = createStore();
 const history = createHistory();

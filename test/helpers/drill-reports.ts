@@ -1,8 +1,8 @@
-/** Reports of drills as they come out on the real stack: one of each kind of outcome. */
+/** Sample drill reports modelled on the real stack, one for each kind of outcome. */
 import type { DrillReport, Lane, Prediction, SystemResult } from '../../source/systems/kit/drills/types.ts';
 
 type Outcome = 'acked' | 'failed' | 'indeterminate';
-/** Of the writes sent in that time, how they ended. Times from the injection. */
+/** The outcome of the writes sent in a period. Times are relative to the injection. */
 type Stretch = {
   readonly fromMs: number;
   readonly toMs: number;
@@ -10,7 +10,7 @@ type Stretch = {
   readonly perSlice?: number;
 };
 
-/** A lane of two writes per 100 ms, acknowledged but for the stretches told. */
+/** Builds a lane of two writes per 100 ms, all acknowledged except in the given periods. */
 function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []): Lane {
   const sliceMs = 100;
   const slices = Array.from({ length: Math.round((toMs - fromMs) / sliceMs) }, (_, index) => fromMs + index * sliceMs);
@@ -25,7 +25,7 @@ function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []):
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 const nothing = { attempted: 0, acked: 0, failed: 0, indeterminate: 0 };
 
-/** What a lane leaves to say about a system; everything else has the values of a drill that went well. */
+/** Builds a system's result from its lane. Other fields default to those of a successful drill. */
 function systemResult(
   system: 'patroni' | 'redis' | 'etcd',
   predicted: Prediction,
@@ -80,7 +80,7 @@ const switchPrediction: Prediction = {
   why: 'Sentinel promotes the replica with the best priority at once; the clients learn of it within one round of INFO',
 };
 
-/** Killed, 20.6 s without writes, nothing lost. */
+/** The leader is killed: 20.6 s of downtime and no data loss. */
 export const patroniLeaderKill: DrillReport = {
   schema: 1,
   drill: 'patroni-leader-kill',
@@ -124,7 +124,7 @@ export const patroniLeaderKill: DrillReport = {
 };
 
 const split: Stretch = { fromMs: 800, toMs: 10_400, outcome: 'acked', perSlice: 4 };
-/** Sentinel's failover as it is: ten seconds of two masters, and nearly all writes of one of them lost. */
+/** A typical Sentinel failover: ten seconds of split brain, in which nearly all writes to the old master are lost. */
 export const redisFailover: DrillReport = {
   schema: 1,
   drill: 'redis-failover',
@@ -172,7 +172,7 @@ export const redisFailover: DrillReport = {
   why: 'redis writable after 0.8 s (target 30 s, predicted 0.2–2.5 s), two members took writes for 9.6 s, 187 of 720 acknowledged writes lost (asynchronous; appendfsync everysec).',
 };
 
-/** The final read could not be done, so nobody knows what was lost. */
+/** The final read failed, so the data loss is unknown. */
 export const inconclusive: DrillReport = {
   schema: 1,
   drill: 'patroni-leader-pause',
@@ -220,7 +220,7 @@ export const inconclusive: DrillReport = {
   why: 'patroni: nobody could read back what was written, so what was lost is not known.',
 };
 
-/** Something stood in the way. */
+/** A precondition was not met, so the drill did not run. */
 export const notRun: DrillReport = {
   schema: 1,
   drill: 'etcd-leader-kill',
@@ -238,7 +238,7 @@ export const notRun: DrillReport = {
   why: 'etcd3 is missing: one more lost member would cost the quorum.',
 };
 
-/** Three systems at once; etcd keeps its target, Patroni comes later than predicted, Redis loses a few writes. */
+/** Three systems fail at once: etcd meets its target, Patroni recovers later than predicted, Redis loses a few writes. */
 export const cascade: DrillReport = {
   schema: 1,
   drill: 'cascade',
@@ -315,7 +315,7 @@ export const cascade: DrillReport = {
   why: 'patroni writable after 27.1 s, predicted 18–24 s: either the stack or the model is wrong; no acknowledged write lost. redis writable after 3.3 s (target 30 s, predicted 2–5.5 s), 2 of 794 acknowledged writes lost (asynchronous; appendfsync everysec). etcd: writes went on (longest gap 196 ms), no acknowledged write lost.',
 };
 
-/** Writable only after the target, and the old leader kept the key. */
+/** Writes recover later than the target, and the old leader keeps the leader key. */
 export const failed: DrillReport = {
   ...patroniLeaderKill,
   startedAt: '2026-02-11T12:00:02.117Z',
@@ -339,7 +339,7 @@ export const failed: DrillReport = {
   why: 'patroni writable 71.3 s after the fault, target 60 s. patroni: a new leader was expected, but patroni2 leads as before. Not everything is healed.',
 };
 
-/** The same drill again and again, a little different each time. Newest last. */
+/** Repeated runs of the same drill with slightly different timings, newest last. */
 export const runs: readonly DrillReport[] = [20_648, 19_420, 22_910, 21_004, 20_115].map((writableMs, index) => {
   const startedAt = Date.UTC(2026, 1, 11, 9, 14 + 3 * index, 2, 117);
   const iso = (ms: number) => new Date(startedAt + ms).toISOString();

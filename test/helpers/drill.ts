@@ -8,9 +8,9 @@ import { cli, plainEnvironment } from './pty.ts';
 import { containerOf, docker, eventually, ours, project } from './stack.ts';
 
 export type Drilled = {
-  /** 128 + n where a signal ended it that nobody caught, as a shell has it. */
+  /** The exit code, or 128 + n if an uncaught signal ended the process, as in a shell. */
   readonly code: number;
-  /** null: it printed none. */
+  /** null if the process printed no report. */
   readonly report: DrillReport | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -20,19 +20,19 @@ export type Drilled = {
 export type RunningDrill = {
   readonly pid: number;
   signal(name: NodeJS.Signals): void;
-  /** Its progress lines so far. */
+  /** Returns the progress output (stderr) so far. */
   said(): string;
-  /** Ends it as Ctrl+C does, unless it has ended; resolves when it has. */
+  /** Sends SIGINT, like Ctrl+C, unless the process has exited. Resolves when it has exited. */
   end(): Promise<void>;
-  /** Resolves as soon as its progress lines fulfil the condition; rejects when it ends without, or after `withinMs`. */
+  /** Resolves once the progress output matches. Rejects if the process exits first, or after `withinMs`. */
   says(condition: RegExp, withinMs?: number): Promise<void>;
   readonly finished: Promise<Drilled>;
 };
 
-/** Longer than any drill takes; then it is ended, as a person would, so that it heals. */
+/** Longer than any drill takes. After this the drill is interrupted with SIGINT, so that it heals its faults. */
 const usualPatienceMs = 200_000;
 
-/** Starts `paws-top drill` on our stack, without a terminal, as CI does. */
+/** Starts `paws-top drill` on the test stack without a terminal, as in CI. */
 export function startDrill(args: readonly string[], patienceMs = usualPatienceMs): RunningDrill {
   const begun = performance.now();
   const child = spawn(process.execPath, [cli, 'drill', ...args, ...ours], {
@@ -97,18 +97,18 @@ export function startDrill(args: readonly string[], patienceMs = usualPatienceMs
   };
 }
 
-/** Runs one drill headless to its end. */
+/** Runs one drill non-interactively to completion. */
 export const drill = (id: string, ...flags: readonly string[]): Promise<Drilled> =>
   startDrill([id, '--yes', '--json', ...flags]).finished;
 
-/** The same where a report is needed; throws what the program said where there is none. */
+/** Runs one drill and requires a report. Throws with the program's output if there is none. */
 export async function drilled(id: string, ...flags: readonly string[]): Promise<Drilled & { report: DrillReport }> {
   const run = await drill(id, ...flags);
   if (run.report === null) throw new Error(`no report, exit ${run.code}:\n${run.stdout}${run.stderr}`);
   return { ...run, report: run.report };
 }
 
-/** One object of ours, whatever else it holds. */
+/** Parses the first drill report from JSON output. Returns null if the output is not JSON. */
 function reportIn(text: string): DrillReport | null {
   try {
     const value = JSON.parse(text) as DrillReport | { readonly runs: readonly DrillReport[] };
@@ -124,7 +124,7 @@ export function resultOf(report: DrillReport, system: Measured): SystemResult {
   return result;
 }
 
-/** What a person wants to see of a run in the log of the tests. */
+/** Formats a summary of a drill run for the test log. */
 function figures({ drill: id, verdict, why, systems }: DrillReport): string {
   const lines = systems.map(({ system, phases, outageMs, writes, predicted, twoPrimariesMs }) =>
     [
@@ -136,7 +136,7 @@ function figures({ drill: id, verdict, why, systems }: DrillReport): string {
   return [`${id}: ${verdict}. ${why}`, ...lines].join('\n');
 }
 
-/** The first thing that a shell command inside a member's container prints; its own environment has the passwords. */
+/** Runs a shell command in a member's container, whose environment has the passwords, and returns its output. */
 export async function inside(service: string, script: string): Promise<string> {
   const container = await containerOf(service);
   const exec = await container.exec({
@@ -145,7 +145,7 @@ export async function inside(service: string, script: string): Promise<string> {
     AttachStderr: true,
     Tty: true,
   });
-  // The engine does not always tell the end of a command whose container dies with it.
+  // The engine does not always report the end of a command whose container dies with it.
   const stream = await exec.start({ Tty: true, abortSignal: AbortSignal.timeout(12_000) });
   let output = '';
   for await (const chunk of stream) output += String(chunk);
@@ -154,14 +154,14 @@ export async function inside(service: string, script: string): Promise<string> {
   return output.replaceAll('\r\n', '\n').trim();
 }
 
-/** Asks the Postgres of a member, over TCP as anybody would. */
+/** Runs SQL on a member's PostgreSQL over TCP, like an ordinary client. */
 export const sql = (service: string, statement: string): Promise<string> =>
   inside(
     service,
     `PGCONNECT_TIMEOUT=2 PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -P pager=off -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d postgres -c "${statement}"`,
   );
 
-/** Files of the fault journal. */
+/** Lists the files of the fault journal. */
 export function journalFiles(): readonly string[] {
   const folder = join(stateDir(process.env, project), 'faults');
   try {
@@ -169,15 +169,15 @@ export function journalFiles(): readonly string[] {
       .filter((name) => name.endsWith('.json'))
       .map((name) => join(folder, name));
   } catch {
-    return []; // nothing was ever broken here
+    return []; // no fault was ever injected
   }
 }
 
-/** Everything that a drill on our stack may have forgotten, in words; the dead-man is given the moment it takes to notice. */
+/** Describes everything that a drill failed to clean up on the test stack. Gives the watchdog time to exit. */
 export async function leftovers(): Promise<readonly string[]> {
   const patroni = ['patroni1', 'patroni2', 'patroni3'];
   const redis = ['redis1', 'redis2', 'redis3'];
-  // Somebody may be watching, whose heartbeat has its own test.
+  // Check only ledger keys: a running monitor may write heartbeat keys, which have their own test.
   const keys = `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli --scan --pattern 'paws-top:ledger:*'`;
   const filters = { label: [`paws-top.helper=${project}`] };
   const found = await Promise.all([
@@ -201,21 +201,21 @@ export async function leftovers(): Promise<readonly string[]> {
 
 const lines = (text: string): readonly string[] => text.split('\n').filter(Boolean);
 
-/** Those of the dead are swept by whoever comes next, and hold nobody up. */
+/** Lists a lock's live holders. Entries of dead processes block nothing, and the next process removes them. */
 function claims(lock: string): readonly string[] {
   try {
     return readdirSync(join(stackDir(process.env, project), lock)).filter((name) =>
       existsSync(`/proc/${Number.parseInt(name, 10)}`),
     );
   } catch {
-    return []; // never taken
+    return []; // the lock was never taken
   }
 }
 
-/** For the environment of what a test starts, which all that it starts in turn inherits: the dead-man too. */
+/** An environment marker for processes that a test starts. Their children, including the watchdog, inherit it. */
 export const mark = { PAWS_TOP_TESTED_BY: String(process.pid) };
 
-/** What was started with the mark and still runs; a title of its own hides the words that a process was started with. */
+/** Lists the running processes that have the marker. Their arguments cannot be used: a process title overwrites them. */
 export function processes(): readonly number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -224,7 +224,7 @@ export function processes(): readonly number[] {
         const variables = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
         return variables.includes(`PAWS_TOP_TESTED_BY=${mark.PAWS_TOP_TESTED_BY}`);
       } catch {
-        return false; // gone meanwhile, or another's
+        return false; // exited meanwhile, or owned by another user
       }
     })
     .map(Number);

@@ -1,6 +1,6 @@
 import xterm from '@xterm/headless';
 
-/** A terminal emulator: the screen as a person sees it, and what of it is not as a shell wants it. */
+/** A terminal emulator that exposes the visible screen and any terminal modes that were not restored for the shell. */
 export function emulator(cols: number, rows: number) {
   const terminal = new xterm.Terminal({ cols, rows, allowProposedApi: true, scrollback: 1000 });
   let cursorShown = true;
@@ -13,7 +13,7 @@ export function emulator(cols: number, rows: number) {
   return {
     write: (data: string | Uint8Array, done: () => void) => terminal.write(data, done),
     resize: (columns: number, lines: number) => terminal.resize(columns, lines),
-    /** What the terminal answers to questions of the program's, such as for its status. */
+    /** Subscribes to the terminal's replies to the program's queries, such as status requests. */
     onReply: (listener: (data: string) => void) => {
       terminal.onData(listener);
     },

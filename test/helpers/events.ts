@@ -1,6 +1,6 @@
 import type { StackEvent } from '../../source/base/events.ts';
 
-/** An event with what every one of them has. */
+/** Builds an event, with defaults for all required fields. */
 export const eventOf = (said: Partial<StackEvent>): StackEvent => ({
   id: 1,
   at: 0,

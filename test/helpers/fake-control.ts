@@ -4,7 +4,7 @@ const refuse = async (): Promise<never> => {
   throw new Error('nothing here may change a container');
 };
 
-/** For tests that only look. */
+/** Rejects every call. For tests that must not change containers. */
 export const noControl: Control = {
   kill: refuse,
   stop: refuse,
@@ -19,7 +19,7 @@ export const noControl: Control = {
   command: refuse,
 };
 
-/** Notes each call as a line (`kill c1`) and does what `parts` say, else nothing. */
+/** Records calls as lines (`kill c1`) and runs the matching function in `parts`, or does nothing. */
 export function fakeControl(parts: Partial<Control> = {}): { control: Control; calls: string[] } {
   const calls: string[] = [];
   const noted =

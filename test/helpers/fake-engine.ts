@@ -3,24 +3,24 @@ import { publishedAt } from '../../source/engine/machine.ts';
 import type { ContainerDetails, Control, Engine, EngineEvent } from '../../source/engine/types.ts';
 import { noControl } from './fake-control.ts';
 
-/** A scripted engine for tests of time: containers come and go, the event stream is lost, the engine hangs. */
+/** A scripted engine for timing tests: containers come and go, the event stream is lost, the engine hangs. */
 export type FakeEngine = {
   connect: () => Promise<Engine>;
-  /** Replaces a container, without telling. */
+  /** Adds or replaces a container without emitting an event. */
   put(details: ContainerDetails): void;
   remove(id: string): void;
-  /** Tells of it on every open event stream. */
+  /** Sends an event to every open event stream. */
   emit(event: Partial<EngineEvent> & { containerId: string; action: string }): void;
-  /** Its clock is so far ahead of ours from the next connection on. */
+  /** Sets how far the engine's clock is ahead of the local one, starting with the next connection. */
   setAhead(ms: number): void;
-  /** What it knows of the past. */
+  /** Sets the past events that the engine returns. */
   remember(events: readonly EngineEvent[]): void;
   /** Ends all streams; connecting fails until `restore`. */
   lose(): void;
   restore(): void;
-  /** The next inspect is answered by hand. */
+  /** Holds the next inspect call so that the test can resolve or reject it. */
   holdInspect(): { asked: Promise<void>; answer(details: ContainerDetails): void; fail(error: Error): void };
-  /** The next list tells how things were when it was asked for, and comes when it is released. */
+  /** Holds the next list call until it is released. It returns the state from when it was called. */
   holdList(): { asked: Promise<void>; release(): void };
   readonly calls: { connect: number; list: number; inspect: number };
 };
@@ -143,12 +143,12 @@ export function fakeEngine(
   };
 }
 
-/** A running container as the engine would describe it. */
+/** Builds the engine's details for a container, which is running by default. */
 export function details(id: string, state: ContainerDetails['container']['state'] = 'running'): ContainerDetails {
   return {
     container: {
       id,
-      name: `paws-${id}-1`, // as Compose names them: not the service
+      name: `paws-${id}-1`, // Compose's naming, so it differs from the service name
       service: id,
       project: 'paws',
       image: 'test',

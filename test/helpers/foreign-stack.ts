@@ -7,7 +7,7 @@ import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
 import { ensureImages, eventually, status } from './stack.ts';
 
-/** Files of a stack that others wrote, by name; `compose.yaml` among them. */
+/** The files of a third-party stack by name, including `compose.yaml`. */
 export type Files = Readonly<Record<string, string>>;
 
 type Started = {
@@ -34,13 +34,13 @@ async function start(project: string, files: Files): Promise<Started> {
   return { folder, compose, end };
 }
 
-/** Brings such a stack up for the length of a test. */
+/** Starts a third-party stack for the duration of one test. */
 export async function foreignStack(project: string, files: Files): Promise<void> {
   const { end } = await start(project, files);
   onTestFinished(end, 60_000);
 }
 
-/** The same for all tests of a file. */
+/** Starts a third-party stack for all tests of a file. */
 export function lastingStack(project: string, files: Files) {
   const started = Promise.withResolvers<Started>();
   beforeAll(async () => started.resolve(await start(project, files)));
@@ -48,7 +48,7 @@ export function lastingStack(project: string, files: Files) {
   return {
     folder: async (): Promise<string> => (await started.promise).folder,
     compose: async (...args: readonly string[]): Promise<string> => (await started.promise).compose(...args),
-    /** What `status` says, as soon as it is so. */
+    /** Polls `status` until its report satisfies the predicate. */
     told: (isSo: (report: Report) => boolean, withinMs = 60_000, more: readonly string[] = []): Promise<Report> =>
       eventually(async () => {
         const { stdout } = await runCli(['status', '--json', '--project', project, ...more]);
@@ -58,7 +58,7 @@ export function lastingStack(project: string, files: Files) {
   };
 }
 
-/** What `status` says once the stack has come up and is well; what it said last where that never happens. */
+/** Polls `status` until the stack is healthy and returns the report. Fails with the last verdict on timeout. */
 export async function wellReport(project: string): Promise<Report> {
   let last: Report | null = null;
   const found = await eventually(async () => {
@@ -69,7 +69,7 @@ export async function wellReport(project: string): Promise<Report> {
   return found as Report;
 }
 
-/** etcd and Patroni as small as they go. */
+/** Minimal etcd and Patroni configurations. */
 export const etcdService = `
   etcd:
     image: paws-top/etcd

@@ -4,9 +4,8 @@ import Docker from 'dockerode';
 const label = 'paws-top.test-logs';
 
 /**
- * What writes the lines. A batch every 10 ms at the latest holds exactly what is due, so that the rate is exact over any
- * longer time; history is one batch. It then sleeps, as a service would that has nothing more to say, until nobody can want it
- * any more.
+ * The script that writes the lines. At least every 10 ms it writes exactly the lines that are due, so the average rate
+ * is exact; the history is written up front. It then sleeps like an idle service until no test can still need it.
  */
 const script = `
 import sys, time
@@ -34,37 +33,37 @@ time.sleep(900)
 `;
 
 export type GeneratorOptions = {
-  /** Compose project that it belongs to as the service `flood`. Default: paws. */
+  /** The Compose project that it joins, by default as the service `flood`. Default: paws. */
   readonly project?: string;
   readonly service?: string;
   /** Default: this machine's engine. */
   readonly docker?: Docker;
-  /** Lines a second. */
+  /** Lines per second. */
   readonly rate?: number;
   readonly seconds?: number;
-  /** Lines at once, before those at a rate. */
+  /** Number of lines written at once, before the rate-limited ones. */
   readonly history?: number;
 };
 
 export type Generator = {
   readonly container: string;
   readonly service: string;
-  /** Lines it writes altogether; they are numbered from 0. */
+  /** Total number of lines that it writes. They are numbered from 0. */
   readonly lines: number;
   remove(): Promise<void>;
 };
 
-/** `0000012345 at=1763933333123 flood INFO …`, about 105 bytes: its number, and when it was written, epoch ms. */
+/** Captures the number and write time (epoch ms) of a line of about 105 bytes: `0000012345 at=1763933333123 flood INFO …`. */
 export const lineOf = /(\d{10}) at=(\d{13}) flood/;
 
 /**
- * Starts a throw-away container that writes numbered lines at an exact rate, as one more service of a project. It is no
- * member of any system, so that the verdict of the stack stays what it is. To be removed whatever happens.
+ * Starts a disposable container that writes numbered lines at an exact rate, as an extra service of a project. It is
+ * not a member of any system, so it does not affect the stack's verdict. The caller must always remove it.
  */
 export async function startGenerator(options: GeneratorOptions = {}): Promise<Generator> {
   const { project = 'paws', service = 'flood', rate = 0, seconds = 0, history = 0 } = options;
   const { docker = new Docker() } = options;
-  await removeGenerators(service); // of a run that was killed
+  await removeGenerators(service); // left over from a killed test run
   const container = await docker.createContainer({
     name: `${project}-${service}-${randomUUID().slice(0, 8)}`,
     Image: 'paws-top/patroni',
@@ -74,13 +73,13 @@ export async function startGenerator(options: GeneratorOptions = {}): Promise<Ge
     StopSignal: 'SIGKILL',
     Labels: {
       [label]: service,
-      // The image says that it is one.
+      // Overrides the image's label, which marks it as a member.
       'paws-top.system': 'none',
       'com.docker.compose.project': project,
       'com.docker.compose.service': service,
       'com.docker.compose.oneoff': 'False',
       'com.docker.compose.container-number': '1',
-      // Without it `docker compose logs` knows no such service.
+      // Without this label, `docker compose logs` does not recognize the service.
       'com.docker.compose.config-hash': 'none',
     },
     HostConfig: { NetworkMode: 'none', AutoRemove: true },
@@ -98,7 +97,7 @@ export async function startGenerator(options: GeneratorOptions = {}): Promise<Ge
   return { container: Name.slice(1), service, lines: history + Math.round(rate * seconds), remove };
 }
 
-/** Removes those of a service, else all. */
+/** Removes the generators of one service, or all generators. */
 export async function removeGenerators(service?: string): Promise<void> {
   const docker = new Docker();
   const wanted = service === undefined ? label : `${label}=${service}`;
@@ -107,6 +106,6 @@ export async function removeGenerators(service?: string): Promise<void> {
 }
 
 function unlessGone(error: { statusCode?: number }): void {
-  // 404: it is gone; 409: somebody else removes it just now.
+  // 404: already removed; 409: removal is already in progress.
   if (error.statusCode !== 404 && error.statusCode !== 409) throw error;
 }

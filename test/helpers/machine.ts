@@ -7,37 +7,38 @@ import { type CliOptions, type Finished, runCli } from './cli.ts';
 import { cli, plainEnvironment } from './pty.ts';
 
 /**
- * A throw-away machine on this one, for root on Debian: its own network, host name, processes and cgroups, and a copy-on-write
- * view of the files. Only /tmp and the project are shared. It ends with the process that made it, even a killed one.
+ * A disposable machine on this host (requires root on Debian) with its own network, host name, processes and cgroups,
+ * and a copy-on-write file system. Only /tmp and the project are shared. It ends with its creator, even if that is
+ * killed.
  */
 export type Machine = {
   readonly name: string;
-  /** Of its first process, as the host counts. */
+  /** The host PID of the machine's first process. */
   readonly pid: number;
-  /** The command line that runs `argv` inside. */
+  /** Returns the command line that runs `argv` inside the machine. */
   readonly inside: (...argv: readonly string[]) => [string, ...string[]];
-  /** Runs a program, which has to succeed; what it printed. */
+  /** Runs a program and returns its output. Throws if it fails. */
   readonly run: (...argv: readonly string[]) => Promise<string>;
   readonly sh: (script: string) => Promise<string>;
-  /** Leaves a server running, with its output in the machine's /var/log/PROGRAM.log. */
+  /** Starts a server in the background, with its output in the machine's /var/log/PROGRAM.log. */
   readonly start: (...argv: readonly string[]) => Promise<void>;
-  /** Waits until a line of shell succeeds. */
+  /** Waits until a shell command succeeds. */
   readonly until: (script: string, withinS?: number) => Promise<void>;
-  /** paws-top as shipped, inside. */
+  /** Runs the built paws-top inside the machine. */
   readonly cli: (args: readonly string[], options?: CliOptions) => Promise<Finished>;
-  /** Takes what `apt-get install` takes. */
+  /** Installs packages with `apt-get install`. */
   readonly install: (...packages: readonly string[]) => Promise<void>;
-  /** Gives it a way out through the host, so that images can be built in it. */
+  /** Gives the machine outbound network access through the host, so that it can build images. */
   readonly uplink: () => Promise<void>;
-  /** Starts dockerd, with these images of the host's. */
+  /** Starts dockerd with copies of these host images. */
   readonly dockerd: (images?: readonly string[], flags?: readonly string[]) => Promise<void>;
   readonly end: () => Promise<void>;
 };
 
-/** A switch between the host, at PREFIX.1, and machines. Nothing leads beyond it. */
+/** An isolated network switch that connects machines and the host, which is at PREFIX.1. */
 export type Lan = {
   readonly hostAddress: string;
-  /** Gives the machine an `eth0` with the next address from PREFIX.2 on, and returns that. */
+  /** Gives the machine an `eth0` with the next free address from PREFIX.2 on, and returns the address. */
   readonly join: (machine: Machine) => Promise<string>;
   readonly end: () => Promise<void>;
 };
@@ -51,7 +52,7 @@ async function output([command = '', ...args]: readonly string[]): Promise<strin
   return stdout.trim();
 }
 
-/** Starts a program that says when it is ready, and lives until its input ends. */
+/** Starts a program that prints when it is ready and runs until its stdin is closed. */
 async function held(command: string, args: readonly string[]): Promise<[ChildProcess, () => Promise<void>]> {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'], detached: true, env: plainEnvironment() });
   const exited = once(child, 'exit');
@@ -88,7 +89,7 @@ export async function createMachine(name: string): Promise<Machine> {
       return runCli(rest, { ...options, command });
     },
     async install(...packages) {
-      // With the host's network, a server that its package starts would listen there.
+      // This uses the host's network, so prevent packages from starting servers that would listen there.
       const text = `printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
         export DEBIAN_FRONTEND=noninteractive
         get() { apt-get install -qy --no-install-recommends "$@"; }
@@ -103,7 +104,7 @@ export async function createMachine(name: string): Promise<Machine> {
       await machine.until('ip route | grep default');
     },
     async dockerd(images = [], flags = []) {
-      // Copying layers takes a fraction of the time of `docker save` and `load`, which pack and hash them.
+      // Copying layers is much faster than `docker save` and `load`, which archive and hash them.
       const lent = images.length > 0 && (await output(['docker', 'info', '--format', '{{.Driver}}'])) === 'overlay2';
       if (lent) await output(['bash', script, 'lend', room, ...images]);
       await machine.start('dockerd', ...flags);
@@ -116,21 +117,21 @@ export async function createMachine(name: string): Promise<Machine> {
   return machine;
 }
 
-/** The command line of a shell in a machine, as a user has it: none of this run's variables, and `paws-top` as a command. */
+/** Returns the command line for a user's shell in a machine: no variables from the test run, and `paws-top` on the PATH. */
 export function plainShell(text: string, user = 'root'): string[] {
   const runtime = user === 'root' ? '' : `export XDG_RUNTIME_DIR=/run/user/${user}`;
   const as = ['setpriv', '--reuid', user, '--regid', user, '--init-groups', '--reset-env'];
   return [...as, 'bash', '-ec', `cd; export LANG=C.UTF-8; ${runtime}\n${text}`];
 }
 
-/** Pipes images of the host's into a command line such as `machine.inside('podman', 'load')`. */
+/** Pipes host images into a command line such as `machine.inside('podman', 'load')`. */
 export async function loadImages(loader: readonly string[], images: readonly string[]): Promise<void> {
   if (images.length > 0) await output(['sh', '-c', `docker save ${images.join(' ')} | "$@"`, '-', ...loader]);
 }
 
-/** `prefix` is the first three numbers of a /24 that nobody else uses, as `10.201.7`. */
+/** `prefix` is the first three octets of an unused /24, e.g. `10.201.7`. */
 export async function createLan(prefix: string): Promise<Lan> {
-  // In a namespace of its own: on the host, Docker's firewall would drop what the bridge passes on.
+  // Use a separate namespace, because Docker's firewall on the host would drop the bridged packets.
   const bridge = 'ip link add name lan up type bridge; echo ready; exec cat';
   const [{ pid }, end] = await held('unshare', ['--net', 'sh', '-ec', bridge]);
   const inNetwork = (of: number | undefined, text: string): Promise<string> =>
@@ -146,7 +147,7 @@ export async function createLan(prefix: string): Promise<Lan> {
     hostAddress: await plug(process.pid, `paws${pid}`),
     join: (machine) => plug(machine.pid, 'eth0'),
     async end() {
-      // The kernel would do it too, but later than the next test wants the subnet.
+      // The kernel would delete the link too, but not before the next test needs the subnet.
       await output(['ip', 'link', 'delete', `paws${pid}`]);
       await end();
     },

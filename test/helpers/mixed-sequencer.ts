@@ -1,8 +1,8 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /**
- * Files are begun in this order as workers come free: those that run beside the stack's are spread evenly among them. By
- * itself Vitest begins one project after the other, and neither would have anything to run beside.
+ * Spreads the 'beside' test files evenly among the files that use the shared stack; workers start files in this order.
+ * By default Vitest runs one project after the other, so the two kinds would never run in parallel.
  */
 export class MixedSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -4,13 +4,13 @@ import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
 
 const run = createRun(withSystemPath(process.env));
 
-/** Runs a program, which has to succeed. */
+/** Runs a program and throws if it fails. */
 export async function must(...argv: string[]): Promise<void> {
   const { exitCode, stdout, stderr } = await run(argv, { timeoutMs: 300_000 });
   if (exitCode !== 0) throw new Error(`${argv.join(' ')}: ${stdout}${stderr}`);
 }
 
-/** Builds an image with another version of what the stack has, on the base that its own images have. Returns its name. */
+/** Builds an image with another version of a stack component, on the stack's own base image. Returns the image name. */
 export async function buildOther(
   image: string,
   dockerfile: string,

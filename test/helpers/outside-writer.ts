@@ -9,24 +9,24 @@ import { containerOf, eventually } from './stack.ts';
 
 export type Written = {
   readonly acked: number;
-  /** Acknowledged, and not there in the end. */
+  /** Number of writes that were acknowledged but are missing at the end (data loss). */
   readonly lost: number;
-  /** Longest time between two acknowledgements, and when it ended (epoch ms). */
+  /** The longest time between two acknowledgements, and when it ended (epoch ms). */
   readonly longestGap: { readonly ms: number; readonly at: number };
 };
 
 export type OutsideWriter = {
-  /** Longest gaps since then, epoch ms. */
+  /** Returns the longest gaps, in ms, since the given time (epoch ms). */
   gapsSince(since: number): { readonly postgres: number; readonly redis: number };
-  /** Ends it, and reads back everything that it was told was written. */
+  /** Stops the writer and reads back every acknowledged write. */
   stop(): Promise<{ readonly postgres: Written; readonly redis: Written }>;
-  /** Whatever has become of it. */
+  /** Kills the writer in any state and removes its data. */
   remove(): Promise<void>;
 };
 
 type Ack = { readonly id: number; readonly at: number };
 
-/** Starts a process that writes to the full stack from outside, 20 times a second each, until it is stopped. */
+/** Starts an external client that writes to the full stack's PostgreSQL and Redis, 20 times per second each, until stopped. */
 export async function callWriter(): Promise<OutsideWriter> {
   const [postgresPorts, redisPorts, sentinelPorts] = await Promise.all([
     portsOf('patroni', 5432),
@@ -140,7 +140,7 @@ function onMaster<T>({ redisPorts, secrets }: World, use: (client: Redis) => Pro
   return Promise.any(
     redisPorts.map(async (port) => {
       const client = new Redis({ port, password: secrets.WRITER_REDIS, lazyConnect: true, retryStrategy: () => null });
-      client.on('error', () => {}); // told by the command that fails
+      client.on('error', () => {}); // the failing command reports the error
       try {
         await client.connect();
         const [role] = (await client.role()) as [string];

@@ -1,5 +1,5 @@
 import { machine } from '../../source/base/patience.ts';
 
-// How long an answer may take must not depend on what else runs beside the tests.
+// Timeouts must not depend on the load from other processes that run alongside the tests.
 machine.running = () => 1;
 machine.roundTripMs = () => 0;

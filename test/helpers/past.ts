@@ -1,7 +1,7 @@
 import type { Past } from '../../source/monitor/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
-/** A past of exactly these snapshots, oldest first; the array may grow. */
+/** Builds a snapshot history from exactly these snapshots, oldest first. The array may grow afterwards. */
 export function pastOf(taken: readonly Snapshot[]): Past {
   return {
     get range() {

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 /** Outside the home directory, so that servers which drop root can still read their own files. */
 const cache = join(tmpdir(), 'paws-top-test-programs');
 
-/** Test files run in parallel, and package managers do not. */
+/** Takes a lock, because test files run in parallel and package managers cannot. */
 async function runExclusively(script: string, ...args: readonly string[]): Promise<void> {
   await mkdir(cache, { recursive: true });
   await promisify(execFile)('flock', [join(cache, 'lock'), 'sh', '-ec', script, 'sh', ...args], {

@@ -23,7 +23,7 @@ const server = (name: string, fields: Partial<HaproxyServer> = {}): HaproxyServe
   ...fields,
 });
 
-/** As compose/proxy/haproxy.cfg has it, with its writes to one server. */
+/** An HAProxy member configured like compose/proxy/haproxy.cfg, routing writes to the server `to`. */
 export const haproxyMember = (
   to: string | null,
   fields: Partial<HaproxyRoute> = {},

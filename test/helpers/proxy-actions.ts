@@ -17,7 +17,7 @@ export function operate(access: Access) {
   const target = { name, system: kind, member: name, container };
   const journal = new Set<readonly SystemUndo[]>();
 
-  /** What a new process would see. */
+  /** Probes the proxy and returns the state that a new paws-top process would see. */
   async function look(): Promise<Seen> {
     const open = await (kind === 'haproxy' ? systems.haproxy.probes.haproxy : systems.pgbouncer.probes.pgbouncer)();
     const probe = open(access, 5_000);
@@ -32,7 +32,7 @@ export function operate(access: Access) {
   return {
     look,
     journal,
-    /** As the screen does it. Rejects if the action is unavailable, is refused, or fails. */
+    /** Runs an action as the UI does. Rejects if the action is unavailable, is refused, or fails. */
     async act(id: string, { input = '', signal = new AbortController().signal, onJournaled }: Options = {}) {
       const action = (await system.operations()).actions?.below?.find((one) => one.id === id);
       if (action === undefined) throw new Error(`no action ${id}`);
@@ -53,7 +53,7 @@ export function operate(access: Access) {
       if (refused !== null) throw new Error(`refused: ${refused}`);
       return action.run(running);
     },
-    /** Runs the steps that are left as `heal` does. */
+    /** Runs the remaining undo steps, as `heal` does. */
     async heal(): Promise<void> {
       for (const steps of journal) {
         for (const step of steps) {

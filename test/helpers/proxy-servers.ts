@@ -10,7 +10,7 @@ import { until } from '../../source/systems/kit/until.ts';
 import { postgresPassword } from './postgres-server.ts';
 import { ensureDebianPackages, freePort } from './programs.ts';
 
-/** Files by name. `@` followed by a slash stands for the folder that holds them. */
+/** File contents by name. `@/` is replaced with the folder that holds the files. */
 type Files = Readonly<Record<string, string>>;
 type Env = Readonly<Record<string, string>>;
 
@@ -23,7 +23,7 @@ const isListening = (port: number): Promise<true | null> =>
     });
   });
 
-/** PAWS_TEST_HAPROXY and PAWS_TEST_PGBOUNCER name another build of the program than Debian's. */
+/** PAWS_TEST_HAPROXY and PAWS_TEST_PGBOUNCER select a build of the program other than Debian's. */
 async function startProgram(name: string, files: Files, args: readonly string[], port: number, env: Env = {}) {
   await ensureDebianPackages(name);
   const folder = await mkdtemp(join(tmpdir(), `paws-top-${name}-`));
@@ -56,7 +56,7 @@ async function startProgram(name: string, files: Files, args: readonly string[],
   };
 }
 
-/** Loads every file, in order. Resolves when it listens on `port`. The caller stops it. */
+/** Starts HAProxy with all files as its configuration. Resolves when it listens on `port`. The caller stops it. */
 export const startHaproxy = (files: Files, port: number, env: Env = {}) =>
   startProgram('haproxy', files, ['-db', ...Object.keys(files).flatMap((file) => ['-f', `@/${file}`])], port, env);
 
@@ -79,7 +79,7 @@ export async function startPgbouncer(ini: string, files: Files = {}) {
   };
 }
 
-/** A client as `postgres`. The caller ends it. */
+/** Connects as `postgres`. The caller closes the client. */
 export async function connectTo(port: number, database: string): Promise<pg.Client> {
   const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres', password: postgresPassword, database });
   client.on('error', () => undefined);

@@ -6,42 +6,42 @@ import { spawn } from '@lydell/node-pty';
 import { emulator } from './emulator.ts';
 import { slowLink } from './slow-link.ts';
 
-/** What a person sees and does, without the person: a program in a real pseudo-terminal, drawn by a terminal emulator. */
+/** Simulates a user: runs a program in a real pseudo-terminal and renders it with a terminal emulator. */
 export type PtyTerminal = {
   readonly pid: number;
   /** The visible lines, without trailing blanks. */
   screen(): string;
-  /** The line that is shown inverse at its start, as a selection is; -1: none. */
+  /** Returns the row that starts in inverse video, as a selection does, or -1. */
   inverseRow(): number;
   /**
-   * Resolves as soon as the screen fulfils the condition, with the time at which the bytes that did it arrived (epoch ms
-   * with fractions); rejects with the screen as it is when the program ends without, or after `timeoutMs`.
+   * Resolves once the screen satisfies the condition, with the arrival time of the bytes that caused it (fractional
+   * epoch ms). Rejects with the current screen if the program exits first, or after `timeoutMs`.
    */
   waitFor(condition: RegExp | ((screen: string) => boolean), timeoutMs?: number): Promise<number>;
-  /** A key by its name (`Enter`, `Esc`, `Tab`, `⇧Tab`, `↑`, `PgDn`, `^C` …), else the text as typed. Tells when, epoch ms. */
+  /** Sends a named key (`Enter`, `Esc`, `Tab`, `⇧Tab`, `↑`, `PgDn`, `^C` …) or literal text. Returns the time in epoch ms. */
   press(chord: string): number;
   resize(columns: number, rows: number): void;
   signal(name: NodeJS.Signals): void;
-  /** Closes the terminal under the program, as a lost connection does. */
+  /** Closes the terminal while the program runs, as a lost connection does. */
   hangUp(): void;
-  /** Kills what still runs. */
+  /** Kills the program if it is still running. */
   close(): Promise<void>;
   readonly exit: Promise<Exit>;
   /** Bytes written to the terminal so far. */
   bytes(): number;
-  /** What was written to the terminal lately, escape sequences and all. */
+  /** Returns the most recent raw output, including escape sequences. */
   sent(): string;
-  /** Bytes that were written and are still on their way to the terminal; 0 without a `link`. */
+  /** Returns the number of bytes still in transit to the terminal; 0 without a `link`. */
   underWay(): number;
-  /** Called with each chunk's size and time of arrival, after it was drawn. */
+  /** Calls the listener with each chunk's arrival time and size after the chunk is rendered. */
   onDrawn(listener: (arrivedAt: number, bytes: number) => void): void;
-  /** What the terminal sent and the program didn't read: a shell would take it for typed. To be asked after its end. */
+  /** Returns terminal input that the program did not read, which a shell would treat as typed. Call it after the exit. */
   unread(): string;
-  /** What the program left of its own in the terminal; nothing, if it behaved. To be asked after its end. */
+  /** Returns the terminal modes that the program failed to restore. Call it after the exit. */
   leftovers(): readonly string[];
 };
 
-/** `at`: when the process was gone, epoch ms, to 10 ms. A signal's name, or null. */
+/** `at` is the exit time in epoch ms, accurate to 10 ms. `signal` is a signal name or null. */
 export type Exit = { readonly code: number; readonly signal: string | null; readonly at: number };
 
 export type TerminalOptions = {
@@ -49,18 +49,18 @@ export type TerminalOptions = {
   readonly columns?: number;
   readonly rows?: number;
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** Default: this Node. */
+  /** Default: the current Node executable. */
   readonly command?: string;
   readonly cwd?: string;
-  /** Bytes a second that the way to the terminal carries; what is written faster waits on that way. Default: any number. */
+  /** Simulated bandwidth to the terminal in bytes per second; faster output is queued. Default: unlimited. */
   readonly link?: number;
-  /** false: nothing is drawn, what is written is only counted and kept as it is (`sent`). Default true. */
+  /** If false, the output is not rendered, only counted and kept raw (`sent`). Default: true. */
   readonly emulate?: boolean;
-  /** Given all that is written, with the time of its arrival. */
+  /** Receives all output with its arrival time. */
   readonly onOutput?: (data: Buffer, arrivedAt: number) => void;
 };
 
-/** The command as it is shipped. */
+/** The path of the built CLI. */
 export const cli = join(import.meta.dirname, '..', '..', 'dist', 'cli.js');
 
 const keptCharacters = 200_000;
@@ -85,10 +85,10 @@ const keys: Record<string, string> = {
 const bytesOf = (chord: string): string =>
   keys[chord] ?? (/^\^[A-Z]$/.test(chord) ? String.fromCharCode(chord.charCodeAt(1) - 64) : chord);
 
-/** Milliseconds since the epoch with fractions, as the engine's events have them. */
+/** Returns fractional epoch ms, as in the engine's events. */
 export const now = (): number => performance.timeOrigin + performance.now();
 
-/** This process's variables without those by which a test run or CI shows, as a person's shell would have them. */
+/** Returns this process's environment without the test runner's and CI's variables, as in a user's shell. */
 export function plainEnvironment(changes: Readonly<Record<string, string | undefined>> = {}): Record<string, string> {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
@@ -134,7 +134,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
     });
   };
   const link = options.link === undefined ? null : slowLink(options.link, arrive);
-  // With `encoding: null` node-pty gives Buffers, whatever its types say.
+  // With `encoding: null`, node-pty emits Buffers despite its type declarations.
   child.onData((data) => (link?.send ?? arrive)(data as unknown as Buffer));
 
   let gone: { at: number; settings: string } | null = null;
@@ -164,7 +164,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
   const waitFor: PtyTerminal['waitFor'] = (condition, timeoutMs = 10_000) =>
     new Promise((resolve, reject) => {
       const fulfilled = () => {
-        if (screenOf.leftovers().includes('synchronized output')) return false; // half a frame
+        if (screenOf.leftovers().includes('synchronized output')) return false; // incomplete frame
         const screen = screenOf.text();
         return typeof condition === 'function' ? condition(screen) : condition.test(screen);
       };
@@ -230,7 +230,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
   };
 }
 
-/** Whether a shell would find its terminal as usual: lines, echo, Ctrl+C as a signal, newlines translated. */
+/** Lists the disabled tty settings that a shell needs: line mode, echo, Ctrl+C as a signal, newline translation. */
 function rawModeOf(settings: string): string[] {
   if (settings === '') return [];
   return ['-icanon', '-echo', '-isig', '-opost', '-icrnl'].filter((flag) => settings.split(/\s+/).includes(flag));
@@ -238,7 +238,7 @@ function rawModeOf(settings: string): string[] {
 
 const settingsOf = (terminal: string): string => execFileSync('stty', ['-a', '-F', terminal], { encoding: 'utf8' });
 
-/** What waits to be read, also without an end of line. */
+/** Reads the pending terminal input, even without a newline. */
 function inputOf(terminal: string, file: number): string {
   execFileSync('stty', ['-F', terminal, '-icanon', 'min', '0', 'time', '0']);
   const buffer = Buffer.alloc(4_096);

@@ -14,17 +14,17 @@ import type { Report } from '../../source/stack/report.ts';
 import { plainEnvironment } from './pty.ts';
 import { eventually, project } from './stack.ts';
 
-/** What the monitor of a recording process served, a line for each view. */
+/** One view published by the monitor of a recording process. */
 export type Served = { readonly at: number; readonly report: Report; readonly events: number };
 
 export type RecordingProcess = {
   readonly file: string;
   served(): readonly Served[];
-  /** With -9, as a machine that loses its power would; resolves when it is gone. */
+  /** Kills the process with SIGKILL to simulate a power failure. Resolves when it has exited. */
   kill(): Promise<void>;
 };
 
-/** A process that records our stack and keeps what it served beside it; watches a healthy stack when this resolves. */
+/** Starts a process that records the test stack and also logs each view it publishes. Resolves once the stack is healthy. */
 export async function startRecording(): Promise<RecordingProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-record-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -51,7 +51,7 @@ export async function startRecording(): Promise<RecordingProcess> {
   };
 }
 
-/** Opens the recording of a process that was killed, each second of which is held to be what that process served. */
+/** Opens the recording of a killed process, and asserts that every second matches what the process published. */
 export function openServed({ file, served: all }: RecordingProcess): {
   readonly recording: OpenedRecording;
   reportAt(at: number): Report;
@@ -82,14 +82,14 @@ export function openServed({ file, served: all }: RecordingProcess): {
   return { recording, reportAt };
 }
 
-/** What a recording has so far, also while it is written. */
+/** Reads the drills and events recorded so far, even while the file is being written. */
 export function soFar(file: string): Pick<OpenedRecording, 'drills' | 'events'> {
   const recording = openRecording(file);
   recording.close();
   return recording;
 }
 
-/** Everything that is in it, as it was before it was packed. */
+/** Returns the whole content of a recording, decompressed. */
 function textOf(path: string): string {
   const file = openRecordingFile(path);
   const texts: string[] = [];

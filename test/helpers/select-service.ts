@@ -1,6 +1,6 @@
 import { openTerminal, type PtyTerminal, type TerminalOptions } from './pty.ts';
 
-/** The screen with the service's container selected. */
+/** Opens the UI and selects the service's container. */
 export async function selectService(service: string, options: TerminalOptions): Promise<PtyTerminal> {
   const terminal = openTerminal({ args: ['--project', 'paws'], ...options });
   await terminal.waitFor(/etcd1/, 30_000);

@@ -5,8 +5,8 @@ import { watchDrillReports } from '../../source/commands/recording/recording-dri
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 
 /**
- * `paws-top record FILE`, and beside it what was served: a line of JSON for each view, with the moment, the report as
- * `status --json` prints it, and how many events there were. Goes on until it is killed.
+ * Works like `paws-top record FILE`, and also logs one JSON line per published view: its time, the report as printed by
+ * `status --json`, and the number of events. Runs until it is killed.
  */
 const [file = '', served = '', project = ''] = process.argv.slice(2);
 const { env } = process;

@@ -3,8 +3,8 @@ import { afterAll, inject } from 'vitest';
 import { takeTurn } from './turn.ts';
 
 const of = inject('turn');
-// What runs beside the stack's files must not disturb what they measure: it takes what they leave of the processors.
+// Tests that run alongside the stack's tests get a low CPU priority, so that they do not disturb the measurements.
 if (of === 'beside') setPriority(10);
 
-/** A whole file: taken before it is loaded, given back when its last test is done. */
+/** The lock covers a whole test file: it is taken before the file loads and released after its last test. */
 afterAll(await takeTurn(of));

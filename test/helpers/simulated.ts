@@ -3,15 +3,15 @@ import { container, healthySnapshot } from './snapshots.ts';
 
 const startedAt = Date.UTC(2026, 0, 15, 0, 0, 0);
 
-/** The same for the same numbers, as if by chance: 0 to 1. */
+/** A deterministic pseudo-random number from 0 to 1, seeded by the arguments. */
 const chance = (...numbers: readonly number[]): number => {
   const mixed = numbers.reduce((sum, number) => Math.imul(sum ^ number, 2_654_435_761) ^ (sum >>> 13), 97);
   return (mixed >>> 0) / 2 ** 32;
 };
 
 /**
- * A stack of 13 members and as many more containers as asked, asked once a second: figures vary as they do on a stack with
- * some load, and every hour the leadership of Patroni moves, with half a minute in which nobody leads.
+ * Simulates a stack of 13 members plus `more` containers, polled once per second. Metrics vary as under moderate load.
+ * The Patroni leader changes every hour, and each hour includes half a minute without a leader.
  */
 export function simulated(second: number, more = 0): Snapshot {
   const at = startedAt + second * 1_000;

@@ -3,7 +3,7 @@ import type { Reading } from '../../source/base/reading.ts';
 import type { EtcdClaim, PatroniClaim, PostgresClaim, RedisClaim, SentinelClaim } from '../../source/base/usage.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
-/** One thing that changed in a snapshot. Modifiers say what they change and nothing else; combine them with `having`. */
+/** Applies one change to a snapshot and nothing else. Combine modifiers with `having`. */
 export type Modifier = (snapshot: Snapshot) => Snapshot;
 
 /** `having(healthySnapshot(), stopped('patroni3'), silent('etcd1', 4000))` */
@@ -27,7 +27,7 @@ export const containing =
     containers: snapshot.containers.map((row) => (row.service === service ? { ...row, ...fields } : row)),
   });
 
-/** Changes what was read of what a service's container uses. */
+/** Changes the resource usage reading of a service's container. */
 const usage =
   (service: string, change: Partial<Snapshot['containers'][number]['usage']>): Modifier =>
   (snapshot) => ({
@@ -37,7 +37,7 @@ const usage =
     ),
   });
 
-/** Changes how current everything read of a member is (its Postgres too). */
+/** Changes all readings of a member, including that of its PostgreSQL. */
 function readings(member: string, change: <T>(reading: Reading<T>, at: number) => Reading<T>): Modifier {
   const system = systemOf(member);
   return (snapshot) => {
@@ -51,7 +51,7 @@ function readings(member: string, change: <T>(reading: Reading<T>, at: number) =
   };
 }
 
-/** Changes what a member claims. */
+/** Changes the status that a member reports. */
 export const claiming =
   <S extends SystemName>(system: S, member: string, change: (claim: Claims[S]) => Partial<Claims[S]>): Modifier =>
   (snapshot) => {
@@ -63,7 +63,7 @@ export const claiming =
     return { ...snapshot, [system]: rows ?? null } as Snapshot;
   };
 
-/** Changes what the Postgres behind a Patroni member answers. */
+/** Changes the status reported by the PostgreSQL server of a Patroni member. */
 export const postgres =
   (member: string, change: Partial<PostgresClaim>): Modifier =>
   (snapshot) => ({
@@ -83,7 +83,7 @@ const problem = (kind: Problem['kind'], message: string, tookMs: number | null =
   tookMs,
 });
 
-/** Its container exited `agoMs` ago (137: killed; 0: stopped in order). The others have not noticed. */
+/** The member's container exited `agoMs` ago (137: killed; 0: stopped gracefully). The other members have not noticed. */
 export const stopped =
   (member: string, exitCode = 137, agoMs = 3000): Modifier =>
   (snapshot) =>
@@ -105,7 +105,7 @@ export const stopped =
       })),
     );
 
-/** Its container is gone, but remembered. */
+/** The member's container was removed, and is listed as missing. */
 export const missing =
   (member: string): Modifier =>
   (snapshot) =>
@@ -115,7 +115,7 @@ export const missing =
       containing(member, { id: '', state: 'missing', exitCode: null, finishedAt: null }),
     );
 
-/** Hangs: the last answer is `ageMs` old; stale up to 2.5 intervals, then failed. */
+/** The member hangs: its last response is `ageMs` old. The reading is stale up to 2.5 intervals, then failed. */
 export const silent = (member: string, ageMs = 4000): Modifier =>
   readings(member, (reading, at) => ({
     ...reading,
@@ -124,13 +124,13 @@ export const silent = (member: string, ageMs = 4000): Modifier =>
     problem: problem('timeout', 'no answer within 1000 ms', 1000),
   }));
 
-/** `docker pause`, `ageMs` ago. */
+/** The member was paused with `docker pause` `ageMs` ago. */
 export const paused =
   (member: string, ageMs = 4000): Modifier =>
   (snapshot) =>
     having(snapshot, containing(member, { state: 'paused' }), silent(member, ageMs));
 
-/** Runs, but refuses connections. */
+/** The member runs but refuses connections. */
 export const refusing = (member: string): Modifier =>
   readings(member, (reading) => ({
     ...reading,
@@ -138,7 +138,7 @@ export const refusing = (member: string): Modifier =>
     problem: problem('refused', 'nobody listens on 127.0.0.1'),
   }));
 
-/** Runs since a moment and was never read; its health check is `starting`. */
+/** The member has just started and has never responded. Its health status is `starting`. */
 export const starting =
   (member: string, agoMs = 1500): Modifier =>
   (snapshot) =>
@@ -155,7 +155,7 @@ export const starting =
       })),
     );
 
-/** Only the Postgres behind a Patroni member fails. */
+/** Only the PostgreSQL server of a Patroni member refuses connections. */
 export const postgresRefusing =
   (member: string): Modifier =>
   (snapshot) => ({
@@ -171,7 +171,7 @@ export const postgresRefusing =
       ) ?? null,
   });
 
-/** Nobody holds Patroni's leader key, and every member says so. */
+/** No member holds Patroni's leader key, and all members report that. */
 export const noLeader: Modifier = (snapshot) =>
   having(
     snapshot,
@@ -193,17 +193,17 @@ export const noLeader: Modifier = (snapshot) =>
     ]),
   );
 
-/** A Redis replica says that it is a master too. */
+/** Split brain: a Redis replica also reports that it is a master. */
 export const twoMasters = (member = 'redis3'): Modifier =>
   claiming('redis', member, () => ({ role: 'master' as const, masterAddress: null, link: null }));
 
-/** etcd members that know no leader (the others keep what they say). */
+/** These etcd members report no leader; the others are unchanged. */
 export const leaderless =
   (...members: readonly string[]): Modifier =>
   (snapshot) =>
     having(snapshot, ...members.map((name) => claiming('etcd', name, () => ({ leaderId: null, term: 5 }))));
 
-/** The engine does not answer since `agoMs`; everything read is from before. */
+/** The engine has been unreachable for `agoMs`, and all readings predate that. */
 export const engineLost =
   (agoMs = 8000): Modifier =>
   (snapshot) => ({

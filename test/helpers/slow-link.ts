@@ -1,9 +1,9 @@
-/** How often a link delivers: often enough that a key press doesn't notice. */
+/** The delivery interval, short enough to add no noticeable delay to a key press. */
 const everyMs = 5;
 
 /**
- * A link that carries so many bytes a second and buffers whatever is more, as sshd, the kernel and the network do together:
- * who writes is never held up, but what is written arrives late.
+ * Simulates a link with limited bandwidth that buffers the excess, as sshd, the kernel and the network do together. The
+ * writer is never blocked, but its output arrives late.
  */
 export function slowLink(bytesPerSecond: number, deliver: (data: Buffer) => void) {
   const waiting: Buffer[] = [];
@@ -38,11 +38,11 @@ export function slowLink(bytesPerSecond: number, deliver: (data: Buffer) => void
       waiting.push(data);
       size += data.length;
       if (timer !== null) return;
-      // A link that was idle has saved nothing up.
+      // An idle link does not accumulate bandwidth.
       at = performance.now();
       timer = setInterval(carry, everyMs);
     },
-    /** Delivers the rest at once. */
+    /** Delivers all buffered data immediately. */
     flush(): void {
       if (timer !== null) clearInterval(timer);
       timer = null;

@@ -12,12 +12,12 @@ import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 export * from './situations.ts';
 
-/** The moment of every snapshot that does not say otherwise. */
+/** The default time of every snapshot. */
 export const now = Date.UTC(2026, 0, 15, 21, 4, 11);
 const MiB = 2 ** 20;
 const minute = 60_000;
 
-/** How large the stack is and who leads; everything not said is the full profile of compose/. */
+/** The size of the stack and its leaders. The defaults are those of the full profile in compose/. */
 export type Shape = {
   readonly etcd: number;
   readonly patroni: number;
@@ -30,7 +30,7 @@ export type Shape = {
   readonly syncStandbys: readonly string[];
   readonly syncMode: 'off' | 'on' | 'quorum';
   readonly timeline: number;
-  /** `4.0.4`, or a 3.x, whose leader calls itself `master`. */
+  /** `4.0.4`, or a 3.x version, whose leader reports the role `master`. */
   readonly patroniVersion: string;
   readonly redisMaster: string;
   readonly sentinelQuorum: number;
@@ -55,8 +55,8 @@ const core = { patroni: 1, redis: 1, sentinel: 0, patroniLeader: 'patroni1', syn
 const shapes: Readonly<Record<string, Partial<Shape>>> = { full, minimal: { ...core, backend: false }, backend: core };
 
 /**
- * A healthy stack as the monitor would publish it: the profile named in `overrides` (`full` unless it says `minimal` or
- * `backend`), of the given shape. Compose calls the containers `paws-etcd1-1`, the members are `etcd1` and so on.
+ * Builds a healthy snapshot as the monitor would publish it, with the given shape and the profile from `overrides`
+ * (`full` by default, `minimal` or `backend`). Containers are named like `paws-etcd1-1`, and members like `etcd1`.
  */
 export function healthySnapshot(overrides: Partial<Snapshot> = {}, shape: Partial<Shape> = {}): Snapshot {
   const profile = overrides.profile ?? 'full';
@@ -88,7 +88,7 @@ export function healthySnapshot(overrides: Partial<Snapshot> = {}, shape: Partia
 const names = (system: string, count: number) => Array.from({ length: count }, (_, index) => `${system}${index + 1}`);
 const numberOf = (name: string) => Number(/\d+$/.exec(name)?.[0] ?? 1);
 export const redisAddress = (name: string) => `172.28.3.${numberOf(name)}:6379`;
-/** etcd's hex id of a member. */
+/** Returns a member's hexadecimal etcd ID. */
 export const etcdId = (name: string) => `8e9e05c52164694${numberOf(name).toString(16)}`;
 
 function reading<T>(value: T, salt: number): Reading<T> {
@@ -166,7 +166,7 @@ function etcdClaim(name: string, shape: Shape): EtcdClaim {
   };
 }
 
-/** As compose/patroni/patroni.yml has them. */
+/** The settings from compose/patroni/patroni.yml. */
 export const patroniSettings: PatroniSettings = {
   synchronousMode: 'on',
   maximumLagBytes: MiB,
@@ -189,7 +189,7 @@ function patroniClaim(name: string, shape: Shape): PatroniClaim {
     scope: 'paws',
     version: shape.patroniVersion,
     role: leads ? (shape.patroniVersion.startsWith('3') ? 'master' : 'primary') : 'replica',
-    // Of itself a replica says that it runs; that it streams is in replicationState and in the cluster's list.
+    // A replica reports its own state as running; streaming shows only in replicationState and the cluster list.
     state: 'running',
     timeline: shape.timeline,
     receivedLsn: lsn,

@@ -1,7 +1,7 @@
 const ports = (name: string, first: number) =>
   [0, 1, 2].map((index) => [`PAWS_${name}${index + 1}_PORT`, `${first + index}`] as const);
 
-/** The environment of a stack on a subnet and ports of its own; ports below 32768, which the kernel gives to nobody. */
+/** The environment for a stack with its own subnet and ports. Use ports below 32768, outside the ephemeral range. */
 export const stackEnvironment = (subnet: string, from: number): Readonly<Record<string, string>> => ({
   PAWS_SUBNET_PREFIX: subnet,
   PAWS_BACKEND_RATE: '0',

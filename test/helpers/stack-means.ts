@@ -8,7 +8,7 @@ import type { ActionMeans } from '../../source/systems/kit/types.ts';
 import { cli } from './pty.ts';
 import { project as ours } from './stack.ts';
 
-/** What actions stand on, over the real stack or another, for as long as it is used. */
+/** Opens the dependencies of actions for the real stack or another project, and closes them after `use` finishes. */
 export async function withMeans<T>(use: (means: ActionMeans) => Promise<T>, project = ours): Promise<T> {
   const { env } = process;
   const { means, close } = await openActionMeans({

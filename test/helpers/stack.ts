@@ -7,16 +7,16 @@ import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
 import { turnIfFree } from './turn.ts';
 
-/** The engine as the tests reach it: DOCKER_HOST, else Docker's socket. */
+/** The engine client for tests. It uses DOCKER_HOST, or else Docker's default socket. */
 export const docker = new Docker();
 
-/** The stack that is tested. */
+/** The project name of the stack under test. */
 export const project = process.env.PAWS_PROJECT ?? 'paws';
 
-/** Said in so many words, since a developer's machine may have other stacks too. */
+/** Selects the test stack explicitly, because a developer's machine may run other stacks too. */
 export const ours = ['--project', project];
 
-/** One look at a stack, as a script has it. */
+/** Runs `status --json` once, as a script would. */
 export async function status(stack = project): Promise<{ code: number | null; report: Report; ms: number }> {
   const { code, stdout, stderr, ms } = await runCli(['status', '--json', '--project', stack]);
   try {
@@ -26,10 +26,10 @@ export async function status(stack = project): Promise<{ code: number | null; re
   }
 }
 
-/** Late answers. */
+/** Matches the transient reasons caused by slow responses. */
 const isPassing = /(has|have) (not|never) (answered|been asked)/;
 
-/** What `status` says of a stack that is well: at the first look, but for what passes by itself on a busy machine. */
+/** Asserts that `status` reports a healthy stack. It retries only for slow responses on a busy machine. */
 export async function okReport(stack = project): Promise<Report> {
   const report = await eventually(async () => {
     const { report: now } = await status(stack);
@@ -40,7 +40,7 @@ export async function okReport(stack = project): Promise<Report> {
   return report;
 }
 
-/** Which run of the tests has brought the stack up as this tree has it: nobody changes the tree meanwhile. */
+/** This file holds the ID of the test run that last started the stack. The source tree does not change during a run. */
 const broughtUp = join(import.meta.dirname, `../../node_modules/.vite/up-${project}`);
 
 /** A test that kills paws-top between creating and starting a helper container leaves it, and only the next helper would remove it. */
@@ -51,7 +51,7 @@ async function removeUnstartedHelpers(): Promise<void> {
   }
 }
 
-/** The full stack as this tree has it, healthy, whatever was there before: nothing at all included. For `beforeAll`. */
+/** Ensures that the full stack from this source tree is running and healthy, from any previous state. For `beforeAll`. */
 export async function ensureStack(): Promise<void> {
   const run = inject('run');
   if ((await readFile(broughtUp, 'utf8').catch(() => null)) === run) {
@@ -66,8 +66,9 @@ export async function ensureStack(): Promise<void> {
 }
 
 /**
- * The images of the stack, for files that run beside it and leave it alone: where one is missing, or there is no engine yet,
- * whoever has the turn at the stack brings it up, else we do. For `beforeAll`.
+ * Ensures that the stack's images exist, for test files that do not use the shared stack. If an image or the engine is
+ * missing, waits for the holder of the stack lock to start the stack, or starts it if the lock is free. For
+ * `beforeAll`.
  */
 export async function ensureImages(): Promise<void> {
   while (!(await hasImages())) {
@@ -83,32 +84,32 @@ async function hasImages(): Promise<boolean> {
   return found.every(({ status }) => status === 'fulfilled');
 }
 
-/** Labels of what Compose has started: its images carry project and service too, and so does whatever is run of one by hand. */
+/** Labels of containers started by Compose. The project label is not enough: containers run by hand inherit it from images. */
 export const ofStack = [`com.docker.compose.project=${project}`, 'com.docker.compose.container-number'];
 
 const containers = (): Promise<Docker.ContainerInfo[]> =>
   docker.listContainers({ all: true, filters: { label: ofStack } });
 
-/** The container of a service of our stack. */
+/** Returns the container of a service in the test stack. */
 export async function containerOf(service: string): Promise<Docker.Container> {
   const found = (await containers()).find(({ Labels }) => Labels['com.docker.compose.service'] === service);
   if (found === undefined) throw new Error(`no container for ${service}`);
   return docker.getContainer(found.Id);
 }
 
-/** What can be done to a container, each with its way back. */
+/** The faults that can be injected into a container, each with its undo. */
 const faults = {
   kill: { inject: (target: Docker.Container) => target.kill(), undo: (target: Docker.Container) => target.start() },
   stop: { inject: (target: Docker.Container) => target.stop({ t: 5 }), undo: (target) => target.start() },
   pause: { inject: (target: Docker.Container) => target.pause(), undo: (target) => target.unpause() },
 } satisfies Record<string, Record<'inject' | 'undo', (target: Docker.Container) => Promise<unknown>>>;
 
-/** What is still to be undone: all of it before the stack can be well again. */
+/** The pending undo steps. All of them must run before the stack can become healthy again. */
 const toUndo = new Set<() => Promise<void>>();
 
 /**
- * Breaks a member of the stack for the length of a test. However the test ends, this is undone and the stack is waited
- * for; the returned function undoes it earlier.
+ * Injects a fault into a member for the duration of a test. However the test ends, the fault is undone and the stack is
+ * awaited until healthy. The returned function undoes the fault earlier.
  */
 export async function broken(fault: keyof typeof faults, service: string): Promise<() => Promise<void>> {
   const target = await containerOf(service);
@@ -129,7 +130,7 @@ export async function broken(fault: keyof typeof faults, service: string): Promi
   return undo;
 }
 
-/** Waits until `status` exits 0; tells how long that took, in ms. */
+/** Waits until `status` exits with 0. Returns the time taken, in ms. */
 export async function healthy(timeoutMs = 100_000): Promise<number> {
   const begun = performance.now();
   const { code, stdout, stderr } = await runCli(['status', '--wait', '--timeout', String(timeoutMs / 1000), ...ours], {
@@ -140,8 +141,8 @@ export async function healthy(timeoutMs = 100_000): Promise<number> {
 }
 
 /**
- * Asks until the answer is neither null nor an error; not within that time fails. A question at a time, 50 ms apart; after a
- * long one as long as it took, since other tests need the machine, too.
+ * Polls until the callback neither returns null nor throws, and fails on timeout. Attempts are 50 ms apart. After a
+ * slow attempt it waits as long as that took (at most 1 s), to leave CPU for other tests.
  */
 export async function eventually<T>(ask: () => Promise<T | null> | T | null, timeoutMs: number): Promise<T> {
   const deadline = performance.now() + timeoutMs;
@@ -164,7 +165,7 @@ export async function eventually<T>(ask: () => Promise<T | null> | T | null, tim
   }
 }
 
-/** What the engine tells of a container from now on; each `next` waits for one more event of that action. */
+/** Subscribes to a container's engine events. Each `next` call waits for one more event with that action. */
 export async function engineEvents(service: string) {
   const { id } = await containerOf(service);
   const stream = await docker.getEvents({ filters: { container: [id], type: ['container'] } });
@@ -181,7 +182,7 @@ export async function engineEvents(service: string) {
     for (const look of waiting) look();
   });
   return {
-    /** The time, by the engine's clock (epoch ms with fractions), of the next event of this action. */
+    /** Resolves with the time of the next event with this action, by the engine's clock (fractional epoch ms). */
     next: (action: string, timeoutMs = 5_000) =>
       new Promise<number>((resolve, reject) => {
         const look = () => {

@@ -2,15 +2,15 @@ import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import type { Reporter, TestModule } from 'vitest/node';
 
-/** Since `npm test` began, with types, lint and build; else since this process did. */
+/** The start time of `npm test`, including type check, lint and build; otherwise that of this process. */
 const began = Number(process.env.TESTS_BEGAN ?? 0) * 1_000 || Date.now() - performance.now();
 
-/** Ends the run with how long it took, and one plain line that a script can read: `Tests: 120 passed, 0 failed, 0 skipped`. */
+/** Prints the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
 export const tally: Reporter = {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const count = (state: string) => tests.filter((test) => test.result().state === state).length;
-    // A file that could not be loaded, or an error outside of any test, is a failure that no test shows.
+    // A file that fails to load, or an error outside any test, is a failure that no test reports.
     const unloaded = modules.filter((module) => module.errors().length > 0).length + errors.length;
     const again = tests
       .filter((test) => test.diagnostic()?.flaky === true)

@@ -1,4 +1,4 @@
-/** Turns among the processes of one test run, so that files may run beside others but not beside their like. */
+/** Named locks between the processes of one test run, so that test files of the same kind never run in parallel. */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,33 +8,33 @@ import { inject } from 'vitest';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** Of what the files of a project have their turn; see `vitest.config.ts`. */
+    /** The name of the lock that this project's test files take; see `vitest.config.ts`. */
     readonly turn: string;
-    /** Tells this run of the tests from others. */
+    /** A unique ID of this test run. */
     readonly run: string;
-    /** Whether what only repetition makes certain is repeated. */
+    /** Whether to repeat the tests that are conclusive only when repeated. */
     readonly thorough: boolean;
   }
 }
 
-/** Waits until nobody else has it, resolves with what gives it back; the end of the process does so too. */
+/** Waits for the lock and resolves with a function that releases it. Exiting the process also releases it. */
 export async function takeTurn(of: string): Promise<() => void> {
   for (;;) {
     const release = await turnIfFree(of);
     if (release !== null) return release;
     const holder = connect(pathOf(of)).resume();
-    // Refused: given back just now.
+    // Connection refused means that the lock was just released.
     await once(holder, 'close').catch(() => pause(20));
   }
 }
 
 function pathOf(of: string): string {
   const name = `paws-top-turn-${inject('run')}-${of}`;
-  // A name of Linux's own namespace is gone with its process, however that ends; a file would stay.
+  // A Linux abstract socket disappears with its process, however that exits; a socket file would remain.
   return process.platform === 'linux' ? `\0${name}` : join(tmpdir(), name);
 }
 
-/** The same, but null where another has it. Whoever listens has it, and whoever waits is connected. */
+/** Takes the lock, or returns null if it is held. The holder listens on a socket, and waiters connect to it. */
 export async function turnIfFree(of: string): Promise<(() => void) | null> {
   const waiting = new Set<Socket>();
   const server = createServer((socket) => {

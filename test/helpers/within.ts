@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process';
 
-/** What Node takes to start on the machines that limits of time are made for, ms. */
+/** Node's startup time on the machines that the time limits were chosen for. */
 const usualStartMs = 50;
-/** A machine that is slower by more is no measure for anything. */
+/** The largest allowance for a slow machine. Timings from an even slower one are meaningless. */
 const slowest = 6;
 
 /**
- * Holds something real to a limit of time. Machines that are shared are slower by the hour, so one that misses it is measured
- * itself: where Node starts three times as slowly as usual, three times as long may be taken, and that is said. What misses this
- * too is tried once more, and only then wrong (see vitest.config.ts).
+ * Asserts that a real operation met a time limit. The speed of shared machines varies, so on a miss the machine is
+ * measured: if Node starts three times slower than normal, the limit is tripled and a note is printed. A test that
+ * misses that limit too is retried once before it fails (see vitest.config.ts).
  */
 export function within(tookMs: number | null | undefined, limitMs: number): void {
   if (typeof tookMs !== 'number') throw new Error('it never happened, so it took no time');

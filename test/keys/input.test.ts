@@ -4,7 +4,7 @@ import { createInput, type Piece } from '../../source/keys/input.ts';
 
 const esc = '\x1b[27u';
 
-/** What terminals send by themselves, as xterm's ctlseqs have it. */
+/** Sequences that terminals send without a key press, as documented in xterm's ctlseqs. */
 const reports = {
   'click, SGR': '\x1b[<0;12;7M',
   'release, SGR': '\x1b[<0;12;7m',
@@ -36,7 +36,7 @@ const keysOf = (pieces: readonly Piece[]): string =>
 const reportsOf = (pieces: readonly Piece[]): readonly string[] =>
   pieces.flatMap((piece) => ('report' in piece ? [piece.report] : []));
 
-/** An input on which somebody has typed already. */
+/** Returns an input parser that has already received a key press. */
 function inUse() {
   const input = createInput();
   expect(input.push('j')).toEqual([{ keys: 'j' }]);
@@ -52,7 +52,7 @@ for (const [name, report] of Object.entries(reports)) {
       const input = inUse();
       const begun = input.push(report.slice(0, cut));
       expect(begun).toEqual([]);
-      // What nobody would wait for without feeling it is an Esc, and nothing but that.
+      // Only a lone Esc times out this quickly, because a longer wait would be noticeable.
       const late = cut === 1 ? input.giveUp() : [];
       expect(keysOf(late)).toBe(cut === 1 ? esc : '');
       expect(input.push(`${report.slice(cut)}S`)).toEqual([{ report: expect.stringContaining(report) }, { keys: 'S' }]);
@@ -60,7 +60,7 @@ for (const [name, report] of Object.entries(reports)) {
   });
 }
 
-test('any mix of keys and reports, in any pieces, yields just the keys', () => {
+test('any mix of keys and terminal reports, split anywhere, yields exactly the keys', () => {
   const key = fc.constantFrom(
     'j',
     'S',
@@ -82,7 +82,7 @@ test('any mix of keys and reports, in any pieces, yields just the keys', () => {
   const item = fc.oneof(
     key.map((keys) => ({ sent: keys, keys, reports: [] as string[] })),
     report.map((sent) => ({ sent, keys: '', reports: [sent] as string[] })),
-    // An Esc with a key right behind it would be that key with Alt.
+    // An Esc followed directly by a key would be read as Alt plus that key.
     report.map((sent) => ({ sent: `\x1b${sent}`, keys: esc, reports: [sent] as string[] })),
   );
   fc.assert(
@@ -99,7 +99,7 @@ test('any mix of keys and reports, in any pieces, yields just the keys', () => {
   );
 });
 
-test('a click whose Esc somebody else has read is no text', () => {
+test('a mouse click whose leading Esc was consumed by another reader is not treated as text', () => {
   expect(createInput().push('[<0;12;7M[<0;12;7m')).toEqual([{ report: '\x1b[<0;12;7M' }, { report: '[<0;12;7m' }]);
   expect(createInput().push('[M S&r')).toEqual([{ report: '\x1b[M S&' }, { keys: 'r' }]);
   expect(inUse().push('r[<0;12;7MS')).toEqual([{ keys: 'r' }, { report: '[<0;12;7M' }, { keys: 'S' }]);
@@ -109,7 +109,7 @@ test('a click whose Esc somebody else has read is no text', () => {
   ]);
 });
 
-test('what a person types is there at once, an Esc after 30 ms', () => {
+test('typed keys are delivered immediately, and a lone Esc after 30 ms', () => {
   const input = createInput();
   for (const typed of '[<0;12;7M]11;rgb:[[O') {
     expect(input.push(typed)).toEqual([{ keys: typed }]);
@@ -119,7 +119,7 @@ test('what a person types is there at once, an Esc after 30 ms', () => {
   expect(input.patience()).toBe(30);
   expect(input.giveUp()).toEqual([{ keys: esc }]);
   for (const typed of '[<0') expect(input.push(typed)).toEqual([{ keys: typed }]);
-  // Alt, the Linux console, PuTTY and rxvt.
+  // Sequences from Alt combinations, the Linux console, PuTTY and rxvt.
   for (const key of ['\x1bj', '\x1b\x1b[A', '\x1b[[A', '\x1b[[5~', '\x1b[5$', '\x1b[a', '\x1b[5^', '\x1bOa']) {
     expect(input.push(`${key}j`)).toEqual([{ keys: `${key}j` }]);
     for (const character of key.slice(0, -1)) expect(input.push(character)).toEqual([]);
@@ -127,7 +127,7 @@ test('what a person types is there at once, an Esc after 30 ms', () => {
   }
 });
 
-test('a paste stays as it is, whatever is in it, in any pieces', () => {
+test('a bracketed paste is passed through unchanged, whatever it contains and however it is split', () => {
   const paste = `\x1b[200~[<0;12;7M${reports['background colour']}\x1b\x1b[20${reports.status}\x1b[201~`;
   fc.assert(
     fc.property(fc.array(fc.nat({ max: paste.length }), { maxLength: 6 }), (cuts) => {
@@ -141,7 +141,7 @@ test('a paste stays as it is, whatever is in it, in any pieces', () => {
   );
 });
 
-test('a report whose rest never comes holds up the next key for half a second at most', () => {
+test('an incomplete terminal report delays the next key by at most half a second', () => {
   const input = inUse();
   expect(input.push('\x1b]11;rgb:1e')).toEqual([]);
   expect(input.patience()).toBe(500);

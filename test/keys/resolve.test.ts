@@ -21,13 +21,13 @@ const none: KeyFlags = {
   meta: false,
 };
 
-test('the innermost scope decides', () => {
+test('the innermost scope that binds a key wins', () => {
   expect(resolve('enter', ['dialog', 'list', 'global'])).toMatchObject({ binding: { id: 'dialog.accept' } });
   expect(resolve('enter', ['list', 'global'])).toMatchObject({ binding: { id: 'list.open' } });
   expect(resolve('q', ['dialog', 'list', 'global'])).toMatchObject({ binding: { id: 'screen.quit' } });
 });
 
-test('while text is typed, every printable character is text, and control keys are not', () => {
+test('in a text field, printable characters are text and control keys stay bindings', () => {
   for (const chord of ['q', 'j', '?', ':', '1', 'ä', '数', '😀']) {
     expect(resolve(chord, ['text', 'list', 'global'])).toEqual({ text: chord });
   }
@@ -36,31 +36,31 @@ test('while text is typed, every printable character is text, and control keys a
   expect(resolve('ctrl+u', ['text', 'list', 'global'])).toMatchObject({ binding: { id: 'text.erase-all' } });
 });
 
-test('what is not enabled is not matched, and an outer scope may have it', () => {
+test('a disabled binding is skipped, and an outer scope can match instead', () => {
   expect(resolve('enter', ['dialog', 'list'], ({ scope }) => scope !== 'dialog')).toMatchObject({
     binding: { id: 'list.open' },
   });
   expect(resolve('s', ['list', 'global'], ({ id }) => id !== 'list.sort')).toBeNull();
 });
 
-test('an unknown chord is nothing', () => {
+test('an unbound chord resolves to null', () => {
   expect(resolve('K', ['list', 'global'])).toBeNull();
   expect(resolve('ctrl+k', ['list', 'global'])).toBeNull();
 });
 
-test('keys typed faster than they are read are as many chords', () => {
+test('several keys that arrive in one read become separate chords', () => {
   expect(chordsOf('jjG', none)).toEqual(['j', 'j', 'G']);
   expect(chordsOf('a\r', none)).toEqual(['a', 'enter']);
   expect(chordsOf('\x12q', none)).toEqual(['ctrl+r', 'q']);
   expect(chordsOf('数 x', none)).toEqual(['数', 'space', 'x']);
 });
 
-test('Alt+x and keys without a name are no chord', () => {
+test('Alt+x and unnamed keys produce no chord', () => {
   expect(chordsOf('x', { ...none, meta: true })).toEqual([]);
   expect(chordsOf('', none)).toEqual([]);
 });
 
-test('chords are shown as people write them', () => {
+test('chords are displayed in their conventional notation', () => {
   expect(['ctrl+r', 'shift+tab', 'up', 'G', 'esc'].map((chord) => showChord(chord))).toEqual([
     '^R',
     '⇧Tab',

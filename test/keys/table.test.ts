@@ -6,7 +6,7 @@ import { type Binding, scopes } from '../../source/keys/types.ts';
 
 const all: readonly Binding[] = bindings;
 
-test('a chord means one thing within its scope', () => {
+test('no chord is bound twice within a scope', () => {
   for (const scope of scopes) {
     const chords = all.filter((binding) => binding.scope === scope).flatMap((binding) => binding.chords);
     expect(chords.filter((chord, index) => chords.indexOf(chord) !== index)).toEqual([]);
@@ -14,7 +14,7 @@ test('a chord means one thing within its scope', () => {
   expect(all.length).toBeGreaterThan(30);
 });
 
-test('every binding has an id of its own, a chord and words', () => {
+test('every binding has a unique ID, a chord, a short label and a help text', () => {
   expect(new Set(all.map((binding) => binding.id)).size).toBe(all.length);
   for (const { id, chords, label, help } of all) {
     expect(chords.length, id).toBeGreaterThan(0);
@@ -23,14 +23,14 @@ test('every binding has an id of its own, a chord and words', () => {
   }
 });
 
-test('k, ^K, d and ^D only move', () => {
+test('k, ^K, d and ^D are bound only to navigation', () => {
   const bound = all.filter((binding) =>
     binding.chords.some((chord) => ['k', 'K', 'ctrl+k', 'd', 'ctrl+d'].includes(chord)),
   );
   expect(bound.map((binding) => binding.intent.ui)).toEqual(['move', 'page']);
 });
 
-test('every key that changes the stack says so, and can be left out', () => {
+test('every key that changes the stack is flagged and can be filtered out', () => {
   const changing = all.filter(({ intent }) =>
     ['break', 'choose', 'heal', 'actions', 'act', 'action-stop', 'console', 'profiles'].includes(intent.ui),
   );
@@ -41,7 +41,7 @@ test('every key that changes the stack says so, and can be left out', () => {
   expect(harmless).toHaveLength(all.length - changing.length);
 });
 
-test('where there are no logs, there is no key of them', () => {
+test('filtering out the log bindings leaves no key that refers to logs', () => {
   const without = keyGroups((binding) => !ofLogs(binding)).flatMap(({ bindings: kept }) => kept);
   expect(without.filter(({ scope, label, help }) => scope === 'log' || /\blogs?\b/.test(`${label} ${help}`))).toEqual(
     [],
@@ -50,11 +50,11 @@ test('where there are no logs, there is no key of them', () => {
   expect(logs.filter(({ scope }) => scope !== 'log').map(({ chords }) => chords[0])).toEqual(['l', 'J', 'space', 'a']);
 });
 
-test('no function key is bound, since Ink passes none on', () => {
+test('no function key is bound, because Ink does not deliver them', () => {
   expect(all.flatMap((binding) => binding.chords).filter((chord) => /^f\d+$/.test(chord))).toEqual([]);
 });
 
-test('Markdown and text list every binding, the Markdown as a table of three columns', () => {
+test('the Markdown and text references list every binding, the Markdown as a three-column table', () => {
   const markdown = keysMarkdown();
   const listed = all.filter(({ further }) => further !== true);
   for (const { help } of listed) {

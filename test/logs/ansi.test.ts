@@ -3,7 +3,7 @@ import { piecesOf, stripped } from '../../source/logs/ansi.ts';
 
 const pieces = (text: string) => piecesOf(text, true).map((piece) => [piece.text, piece.sgr]);
 
-test('a text without sequences is one piece, an empty one is none', () => {
+test('text without escape sequences is one piece, and empty text yields no pieces', () => {
   expect(pieces('plain, 漢字\tand \x07')).toEqual([['plain, 漢字\tand \x07', '']]);
   expect(pieces('')).toEqual([]);
   expect(pieces('\x1b[1m\x1b[0m')).toEqual([]);
@@ -32,11 +32,11 @@ test.each([
   ['\x1b[?31mprivate', ''],
   ['\x1b[31 mwith an intermediate', ''],
   ['\x1b(mno CSI', ''],
-])('%j is styled %j', (text, sgr) => {
+])('%j has the style %j', (text, sgr) => {
   expect(pieces(text)).toEqual([[stripped(text), sgr]]);
 });
 
-test('pieces of one style are one, whatever was said between them', () => {
+test('adjacent pieces with the same style are merged, whatever sequences separate them', () => {
   expect(pieces('\x1b[31ma\x1b[Kb\x1b[31mc\x1b[39md')).toEqual([
     ['abc', '31'],
     ['d', ''],
@@ -62,11 +62,11 @@ test.each([
   ['a\x1b]0;interrupted\x1b[31mb', 'ab'],
   ['a\x1b\x1b[31mb', 'ab'],
   ['a\x1b漢', 'a漢'],
-])('%j reads %j', (text, read) => {
+])('%j is stripped to %j', (text, read) => {
   expect(stripped(text)).toBe(read);
 });
 
-test('no more text than was asked for, however many sequences there are', () => {
+test('the text is truncated to the requested length, not counting escape sequences', () => {
   expect(piecesOf('\x1b[31mabc\x1b[32mdef', true, 4)).toEqual([
     { text: 'abc', sgr: '31' },
     { text: 'd', sgr: '32' },

@@ -59,7 +59,7 @@ async function readBack(
   return lines;
 }
 
-test('what is written is read back, whatever it is, over as many files as it takes', async () => {
+test('arbitrary lines are read back unchanged across rotated files', async () => {
   const lines = fc.array(
     fc.record({
       kind: fc.constantFrom<LineKind>('out', 'err', 'note'),
@@ -89,7 +89,7 @@ test('what is written is read back, whatever it is, over as many files as it tak
   );
 });
 
-test('files are lines that gunzip shows, named by service and start, for the owner only', async () => {
+test('archive files are gzipped text, named by service and start time, and readable only by the owner', async () => {
   const dir = directory();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard });
   writer.add(line(0, numbered(0)));
@@ -108,7 +108,7 @@ test('files are lines that gunzip shows, named by service and start, for the own
   );
 });
 
-test('what was flushed is there though the writer never came to an end', async () => {
+test('flushed lines are readable even if the writer was never closed', async () => {
   const dir = directory();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard });
   const lines = Array.from({ length: 500 }, (_, index) => numbered(index));
@@ -124,7 +124,7 @@ test('what was flushed is there though the writer never came to an end', async (
   await writer.close();
 });
 
-test('a damaged file is read up to its damage, and that is said', async () => {
+test('a corrupt file is read up to the corruption, with a warning', async () => {
   const dir = directory();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard });
   for (let number = 0; number < 20_000; number++) writer.add(line(0, numbered(number)));
@@ -141,7 +141,7 @@ test('a damaged file is read up to its damage, and that is said', async () => {
   expect(said).toEqual([expect.stringContaining(`${name} is damaged`)]);
 });
 
-test('since and tail leave out the older ones, across files', async () => {
+test('since and tail skip older lines across files', async () => {
   const dir = directory();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard, rotateBytes: 1_000 });
   for (let number = 0; number < 300; number++) {
@@ -160,7 +160,7 @@ test('since and tail leave out the older ones, across files', async () => {
   expect(texts(await readBack(dir, { since, tail: 1_000 }))).toHaveLength(100);
 });
 
-test('beyond the limit the oldest go, never the one being written, and it is said', async () => {
+test('over the size limit, the oldest files are removed with a notice, but never the open one', async () => {
   const dir = directory();
   const said: string[] = [];
   const limit = 100_000;
@@ -193,10 +193,10 @@ test('beyond the limit the oldest go, never the one being written, and it is sai
   expect(left.at(-1)?.text.toString()).toMatch(/^599 /);
 });
 
-test('what is not of an archive is named and left alone', async () => {
+test('files that are not archives are listed as foreign and ignored', async () => {
   const dir = directory();
   writeFileSync(join(dir, 'notes.txt'), 'mine');
-  writeFileSync(join(dir, 'web1.20261123T211057.123Z.log.gz'), ''); // its writer was killed at once
+  writeFileSync(join(dir, 'web1.20261123T211057.123Z.log.gz'), ''); // empty, as if its writer was killed immediately
   writeFileSync(join(dir, 'web0.20261123T211057.123Z.log.gz'), 'not compressed at all');
   expect(await openArchive(dir)).toEqual({
     dir,
@@ -206,7 +206,7 @@ test('what is not of an archive is named and left alone', async () => {
   await expect(openArchive(join(dir, 'nowhere'))).rejects.toMatchObject({ kind: 'precondition' });
 });
 
-test('two writers that begin in the same millisecond do not get in each other’s way', async () => {
+test('two writers that start in the same millisecond use separate files', async () => {
   const dir = directory();
   for (const container of ['paws-web-1', 'paws-web-2']) {
     const writer = await openArchiveWriter({
@@ -224,7 +224,7 @@ test('two writers that begin in the same millisecond do not get in each other’
   ]);
 });
 
-test('a file that is removed while it is written is followed by a new one', async () => {
+test('if the open file is removed, writing continues in a new file', async () => {
   const dir = directory();
   const said: string[] = [];
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: (line) => said.push(line) });
@@ -240,7 +240,7 @@ test('a file that is removed while it is written is followed by a new one', asyn
 });
 
 test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(300)])(
-  'whatever a service is called, its file lies in the directory: %j',
+  'the archive file stays inside the directory for the service name %j',
   async (service) => {
     const dir = directory();
     const writer = await openArchiveWriter({
@@ -257,7 +257,7 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
   },
 );
 
-test('a file without line ends is given up at the limit', async () => {
+test('reading a file without newlines stops at the line length limit', async () => {
   const dir = directory();
   writeFileSync(join(dir, 'zeros.gz'), gzipSync(Buffer.alloc(2 ** 25)));
   const said: string[] = [];

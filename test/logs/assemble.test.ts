@@ -25,7 +25,7 @@ function read(chunks: readonly Uint8Array[], { framed = true, stampsParts = fals
   return lines;
 }
 
-/** What Docker makes of a line: parts of 16 KiB, all with the stamp of the first. */
+/** Splits a line as Docker does: into 16 KiB parts that all have the first part's timestamp. */
 function messages({ nano, text }: Wrote): Buffer[] {
   const found: Buffer[] = [];
   let at = 0;
@@ -41,10 +41,10 @@ const expected = (lines: readonly Wrote[]): Read[] =>
     return { kind, nano, text: kept.subarray(0, lineLimit), cut: Math.max(0, kept.length - lineLimit) };
   });
 
-/** What a terminal shows of a line that writes over itself. */
+/** Returns what a terminal shows of a line that overwrites itself with carriage returns. */
 const lastState = (text: Buffer): Buffer => text.subarray(text.lastIndexOf(13) + 1);
 
-/** Of a line too long to be kept whole, states before the last one are there or not, as its parts came. */
+/** Drops the overwritten text of over-long lines, because how much of it is kept depends on how the line was split. */
 const comparable = (found: readonly Read[], lines: readonly Wrote[]): Read[] =>
   found.map((each, at) => {
     const isLong = (lines[at]?.text.toString('latin1').replace(/\r+$/, '').length ?? 0) > lineLimit;
@@ -67,7 +67,7 @@ const wrote = (kinds: readonly string[]) =>
   );
 const cuts = fc.array(fc.nat({ max: 200_000 }), { maxLength: 50 });
 
-test('lines come out as they were written, in parts and chunks of any kind, valid UTF-8 or not', () => {
+test('lines are reassembled unchanged from any parts and chunks, even with invalid UTF-8', () => {
   fc.assert(
     fc.property(wrote(['out', 'err']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap((line) => messages(line).map((each) => frame(line.kind, each))));
@@ -77,18 +77,18 @@ test('lines come out as they were written, in parts and chunks of any kind, vali
   );
 });
 
-test('a terminal has no frames: stamps in the middle of long lines are taken out', () => {
+test('in an unframed TTY stream, timestamps in the middle of long lines are removed', () => {
   fc.assert(
     fc.property(wrote(['out']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap(messages));
-      // A chunk that begins with a stamp begins a message, so ends are put anywhere but where one stands in a text.
+      // A chunk that starts with a timestamp starts a message, so never split at a timestamp within the text.
       expect(comparable(read(chunked(bytes, at), { framed: false }), lines)).toEqual(expected(lines));
     }),
     { numRuns: 200 },
   );
 });
 
-test('a time that a program itself writes, where a chunk begins, is text', () => {
+test('a timestamp logged by the program itself stays text, even at the start of a chunk', () => {
   const texts = [`${second}.5Z begun`, `${second}Z`, `two ${second}.000000001Z and ${second}.123456Z`, ''];
   const bytes = Buffer.concat(texts.map((text, at) => stamped(1000 + at, `${text}\r\n`)));
   for (let cut = 1; cut < bytes.length; cut++) {
@@ -97,7 +97,7 @@ test('a time that a program itself writes, where a chunk begins, is text', () =>
   }
 });
 
-test('parts of stdout and stderr that come in turns are put together apart', () => {
+test('interleaved parts of stdout and stderr are assembled separately', () => {
   const [out, err] = [Buffer.alloc(part, 'o'), Buffer.alloc(part, 'e')];
   const chunks = [frame('out', stamped(1, out)), frame('err', stamped(2, err))];
   chunks.push(frame('out', stamped(1, 'OUT\n')), frame('err', stamped(2, 'ERR\r\n')));
@@ -107,19 +107,19 @@ test('parts of stdout and stderr that come in turns are put together apart', () 
   ]);
 });
 
-test.each([true, false])('what a process had not ended when it died is a line; frames: %o', (framed) => {
+test.each([true, false])('unterminated output of a process that died becomes a line (framed: %o)', (framed) => {
   const pack = (text: string, nano: number) => (framed ? frame('out', stamped(nano, text)) : stamped(nano, text));
   const chunks = [pack('no end', 1), pack('new\n', 2), pack('$ ', 3)];
   expect(read(chunks, { framed }).map(({ text }) => text.toString())).toEqual(['no end', 'new', '$ ']);
 });
 
-test('a long line that was cut off by a lost engine is not told, since it will be read again', () => {
+test('a partial line cut off by a lost engine connection is not emitted, because it will be read again', () => {
   const chunks = [frame('out', stamped(1, 'whole\n')), frame('out', stamped(2, Buffer.alloc(part, 'x')))];
   expect(read(chunks, { whole: false }).map(({ text }) => text.toString())).toEqual(['whole']);
   expect(read(chunks).map(({ text }) => text.length)).toEqual([5, part]);
 });
 
-test('Podman: parts of any length, each with a stamp and an offset of its own', () => {
+test("Podman's parts of any length, each with its own timestamp and UTC offset, are assembled", () => {
   const stamp = (nano: number) => `${second}.${String(nano).padStart(9, '0')}+00:00 `;
   const chunks = [frame('out', Buffer.from(`${stamp(1)}one `)), frame('err', Buffer.from(`${stamp(2)}other\n`))];
   chunks.push(frame('out', Buffer.from(`${stamp(3)}line\n`)));
@@ -129,7 +129,7 @@ test('Podman: parts of any length, each with a stamp and an offset of its own', 
   ]);
 });
 
-test('what should be frames and is none is read as it is', () => {
+test('a stream that is unexpectedly not framed is read as plain text', () => {
   const lines = [stamped(1, 'first\n'), stamped(2, 'second\n')];
   for (let cut = 0; cut < 30; cut++) {
     const chunks = chunked(Buffer.concat([frame('out', stamped(0, 'framed\n')), ...lines]), [50, 50 + cut]);
@@ -141,7 +141,7 @@ test('what should be frames and is none is read as it is', () => {
   }
 });
 
-test('garbage neither hangs nor throws, and no line is longer than the limit', () => {
+test('random bytes cause no hang or exception, and no line exceeds the limit', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), cuts, fc.boolean(), (bytes, at, framed) => {
       for (const { text } of read(chunked(Buffer.from(bytes), at), { framed })) {
@@ -151,7 +151,7 @@ test('garbage neither hangs nor throws, and no line is longer than the limit', (
   );
 });
 
-test('a stream without a single end of line stays within the limit, and all of it is counted', () => {
+test('a stream without any newline is truncated at the limit, and the dropped bytes are counted', () => {
   const megabyte = Buffer.alloc(1024 * 1024, 'x');
   const [line, ...others] = read([stamped(1, ''), ...Array.from({ length: 20 }, () => megabyte)], { framed: false });
   expect(others).toEqual([]);

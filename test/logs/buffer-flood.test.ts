@@ -9,7 +9,7 @@ function lineAt(source: number, ms: number, ns: number, text: string): Line {
   return { source, kind: 'out', at, entry: at, text: Buffer.from(text), cut: 0 };
 }
 
-/** The same numbers for the same seed, 0 up to 1. */
+/** Returns a seeded random number generator for the range 0 to 1. */
 function randomOf(seed: number): () => number {
   let state = seed;
   return () => {
@@ -18,7 +18,7 @@ function randomOf(seed: number): () => number {
   };
 }
 
-/** Positions whose line stands before the one it follows. */
+/** Returns the positions of lines that are older than the line before them. */
 function misplaced(buffer: LogBuffer, from: number): number[] {
   const wrong: number[] = [];
   for (let position = Math.max(1, from); position < buffer.size; position += 1) {
@@ -29,7 +29,7 @@ function misplaced(buffer: LogBuffer, from: number): number[] {
   return wrong;
 }
 
-test('an hour of 13 services, in batches that are late by up to a second, stands in order at every frame', () => {
+test('an hour of logs from 13 services, in batches up to a second late, is sorted at every frame', () => {
   const random = randomOf(4);
   const hour = 3_600_000;
   const frame = 125;
@@ -38,7 +38,7 @@ test('an hour of 13 services, in batches that are late by up to a second, stands
   const deliveries: { readonly at: number; readonly line: Line; readonly number: number }[] = [];
   for (let source = 0; source < services; source += 1) {
     const moments = Float64Array.from({ length: each }, () => random() * hour).sort();
-    // What waits in a connection comes at once, and never before what was written earlier.
+    // Lines buffered in a connection arrive together, and never before earlier lines.
     let batch = 0;
     for (const moment of moments) {
       if (moment > batch) batch = moment + random() * 1000;
@@ -74,22 +74,22 @@ test('an hour of 13 services, in batches that are late by up to a second, stands
   expect(kept).toEqual(expected.slice(-defaultBounds.lines).map(String));
 });
 
-test('of a flood that nobody settles, the newest lines are kept, and the next settle tells of all of them', () => {
+test('a flood without settle keeps the newest lines, and the next settle returns all of them', () => {
   const buffer = createBuffer({ lines: 20_000, bytes: 64_000_000 });
   for (let number = 0; number < 15_000; number += 1) buffer.add(lineAt(0, start + number, 0, `a${number}`));
   expect(buffer.settle()).toHaveLength(15_000);
   for (let number = 0; number < 15_000; number += 1) buffer.add(lineAt(1, start + 5_000 + number, 0, `b${number}`));
-  // Enough to have been placed once unasked.
+  // Enough lines were added to trigger an automatic merge.
   expect(buffer.counts.added).toBeGreaterThan(15_000);
   const told = [...buffer.settle()].map(buffer.text);
-  // Older than these are 5,000 of a alone, then 2,500 of each.
+  // The evicted lines are the first 5,000 of source a, then 2,500 of each source.
   expect(told).toEqual(Array.from({ length: 12_500 }, (_, number) => `b${2_500 + number}`));
   expect(buffer.size).toBe(20_000);
   expect(buffer.text(buffer.slotAt(0))).toBe('a7500');
   expect(buffer.settle()).toHaveLength(0);
 });
 
-test('what is older than everything in a full buffer falls out at once, and is counted', () => {
+test('lines older than everything in a full buffer are evicted immediately and counted', () => {
   const buffer = createBuffer({ lines: 100, bytes: 1_000_000 });
   for (let number = 0; number < 100; number += 1) buffer.add(lineAt(0, start + number, 0, 'kept'));
   buffer.settle();
@@ -100,22 +100,22 @@ test('what is older than everything in a full buffer falls out at once, and is c
 
 const memoryOf = ({ shared }: LogBuffer): number => shared.chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0);
 
-test('memory stays near what is kept, also where each chunk is left with a few lines', () => {
+test('memory use stays close to the retained size when the chunks become fragmented', () => {
   const buffer = createBuffer({ lines: 1_000, bytes: 4_000_000 });
-  // One line in a hundred is of a time to come: it stays while its neighbours fall out.
+  // One line in a hundred has a future timestamp, so it stays while its neighbours are evicted.
   for (let number = 0; number < 200_000; number += 1) {
     const ahead = number % 100 === 0 ? 1_000_000 : 0;
     buffer.add(lineAt(0, start + number + ahead, 0, `${number} ${'x'.repeat(400)}`));
     if (number % 500 === 0) buffer.settle();
   }
   buffer.settle();
-  // 400 kB in lines, and what may be scattered before it is moved together.
+  // 400 kB of lines, plus the fragmentation allowed before compaction.
   expect(memoryOf(buffer)).toBeLessThan(7_000_000);
   const texts = Array.from({ length: 1_000 }, (_, position) => buffer.text(buffer.slotAt(position)).split(' ')[0]);
   expect(texts).toEqual(Array.from({ length: 1_000 }, (_, index) => String((1_000 + index) * 100)));
 });
 
-test('memory stays near what is kept, also where long lines leave room behind them', () => {
+test('memory use stays close to the retained size when long lines leave unused space in chunks', () => {
   const buffer = createBuffer({ lines: 2_000, bytes: 20_000_000 });
   for (let number = 0; number < 2_000; number += 1) {
     buffer.add(lineAt(0, start + number, 0, 'x'.repeat(number % 2 === 0 ? 65_536 : 500)));
@@ -126,7 +126,7 @@ test('memory stays near what is kept, also where long lines leave room behind th
   expect(memoryOf(buffer)).toBeLessThan(1.2 * 20_000_000);
 });
 
-test('a line longer than a chunk is cut, and how much is told', () => {
+test('a line longer than a chunk is truncated, and the dropped bytes are reported', () => {
   const buffer = createBuffer(defaultBounds);
   buffer.add({ ...lineAt(0, start, 0, 'x'.repeat(2_000_000)), cut: 5 });
   buffer.settle();
@@ -135,7 +135,7 @@ test('a line longer than a chunk is cut, and how much is told', () => {
   expect(buffer.cut(slot)).toBe(2_000_000 - 1_048_576 + 5);
 });
 
-test('what is no UTF-8 shows as U+FFFD and is kept as it came', () => {
+test('invalid UTF-8 is displayed as U+FFFD and its bytes are preserved', () => {
   const buffer = createBuffer(defaultBounds);
   const text = Buffer.from([0x61, 0xff, 0xc3, 0x62]);
   buffer.add({ ...lineAt(0, start, 0, ''), text });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createBuffer } from '../../source/logs/buffer.ts';
 import { type Bounds, type Level, type Line, type LogBuffer, levels, lineKinds } from '../../source/logs/types.ts';
 
-/** A line as the model has it. `inherited`: of an entry whose head fell out, as the oldest that was left of it. */
+/** A line in the model. `inherited` is the level passed to an entry's oldest remaining line when its first was evicted. */
 type Kept = Line & { readonly seq: number; readonly body: string; inherited?: Level | null };
 
 const levelOf = (text: string): Level | null => levels.find((level) => text.startsWith(level)) ?? null;
@@ -12,7 +12,7 @@ const byOrder = (a: Kept, b: Kept) =>
 const sameEntry = (a: Kept, b: Kept) => a.entry.ms === b.entry.ms && a.entry.ns === b.entry.ns && a.source === b.source;
 const continuing = (line: Line) => line.entry !== line.at;
 
-/** What a buffer is meant to be, in an array that is sorted anew each time. */
+/** A reference model of the buffer: an array that is sorted again on every settle. */
 function createModel(bounds: Bounds) {
   let lines: Kept[] = [];
   let waiting: Kept[] = [];
@@ -68,7 +68,7 @@ function createModel(bounds: Bounds) {
 
 const seqsOf = (buffer: LogBuffer, slots: Int32Array) => [...slots].map((slot) => buffer.idOf(slot).seq);
 const slotsOf = (buffer: LogBuffer) => Array.from({ length: buffer.size }, (_, position) => buffer.slotAt(position));
-/** As another thread reads it. */
+/** Reads a line's text from shared memory, as the search worker does. */
 const sharedText = ({ shared }: LogBuffer, slot: number) => {
   const chunk = shared.chunks[shared.chunk[slot] as number] as SharedArrayBuffer;
   return Buffer.from(chunk, shared.offset[slot], shared.length[slot]).toString();
@@ -81,7 +81,7 @@ const lineOf = (longest: number) =>
       source: fc.integer({ min: -1, max: 1 }),
       kind: fc.constantFrom(...lineKinds),
       at: moment,
-      /** It belongs to the entry of a line before it. */
+      /** If set, the line continues the entry with this timestamp. */
       of: fc.option(moment, { freq: 2 }),
       level: fc.constantFrom('', ...levels),
       rest: fc.string({ maxLength: 12 }),
@@ -155,7 +155,7 @@ function check(bounds: Bounds, steps: readonly (readonly Line[] | 'settle' | 'cl
   }
 }
 
-test('lines stand in their order, whenever they come and whatever falls out', () => {
+test('lines stay sorted for any sequence of arrivals and evictions', () => {
   fc.assert(
     fc.property(
       fc.record({ lines: fc.integer({ min: 0, max: 40 }), bytes: fc.integer({ min: 0, max: 600 }) }),
@@ -166,7 +166,7 @@ test('lines stand in their order, whenever they come and whatever falls out', ()
   );
 });
 
-test('long lines in many chunks are kept whole while others fall out', () => {
+test('long lines spread over many chunks stay intact while others are evicted', () => {
   fc.assert(
     fc.property(
       fc.record({ lines: fc.integer({ min: 5, max: 60 }), bytes: fc.integer({ min: 100_000, max: 3_000_000 }) }),

@@ -6,7 +6,7 @@ import type { Moment } from '../../source/logs/types.ts';
 /** A line as `docker logs --timestamps` prints it. */
 export type StampedLine = { readonly at: Moment; readonly text: string };
 
-/** Lines of one stream, from test/fixtures/logs. */
+/** Loads the lines of one stream from test/fixtures/logs. */
 export function stamped(name: string): readonly StampedLine[] {
   return readFileSync(join(import.meta.dirname, '../fixtures/logs', `${name}.txt`), 'utf8')
     .trimEnd()
@@ -18,7 +18,7 @@ export function stamped(name: string): readonly StampedLine[] {
     });
 }
 
-/** Lines by the entry that they belong to. */
+/** Groups lines into multi-line entries. */
 export function entriesOf(lines: readonly StampedLine[]): readonly (readonly string[])[] {
   const entryOf = entryTracker();
   const entries: string[][] = [];
@@ -30,6 +30,6 @@ export function entriesOf(lines: readonly StampedLine[]): readonly (readonly str
   return entries;
 }
 
-/** Lines that all come at once. */
+/** Splits text into lines that all arrive within the same millisecond. */
 export const atOnce = (text: string): readonly StampedLine[] =>
   text.split('\n').map((line, index) => ({ at: { ms: 1_795_468_800_000, ns: index }, text: line }));

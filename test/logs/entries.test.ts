@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { entryTracker } from '../../source/logs/entries.ts';
 import { atOnce, entriesOf, stamped } from './entries-fixture.ts';
 
-/** Entries of more than one line: how many, how the first and the last begin. */
+/** Summarizes each multi-line entry: its line count and the start of its first and last lines. */
 const long = (entries: readonly (readonly string[])[]) =>
   entries
     .filter((entry) => entry.length > 1)
     .map((entry) => [entry.length, entry[0]?.replace(/^[^a-z]* /, '').slice(0, 40), entry.at(-1)?.trim().slice(0, 40)]);
 
-test('DETAIL, HINT, CONTEXT, QUERY and STATEMENT of PostgreSQL belong to their message, with all lines of a statement', () => {
+test("PostgreSQL's DETAIL, HINT, CONTEXT, QUERY and multi-line STATEMENT lines are grouped with their message", () => {
   const entries = entriesOf(stamped('postgres'));
   expect(entries.filter((entry) => entry[0]?.includes(' ERROR:  ')).map((entry) => entry.length)).toEqual([
     3, 5, 8, 2, 4, 4,
@@ -21,7 +21,7 @@ test('DETAIL, HINT, CONTEXT, QUERY and STATEMENT of PostgreSQL belong to their m
   expect(entries.flat().length).toBe(stamped('postgres').length);
 });
 
-test('traces of Patroni belong to the line that they were logged with, also when one was raised while another was handled', () => {
+test('Patroni tracebacks, including chained ones, are grouped with the line that logged them', () => {
   expect(long(entriesOf(stamped('patroni-traces')))).toMatchInlineSnapshot(`
     [
       [
@@ -38,7 +38,7 @@ test('traces of Patroni belong to the line that they were logged with, also when
   `);
 });
 
-test('what Patroni and its PostgreSQL write between traces stays apart', () => {
+test('Patroni and PostgreSQL messages between tracebacks remain separate entries', () => {
   expect(long(entriesOf(stamped('patroni')))).toMatchInlineSnapshot(`
     [
       [
@@ -75,17 +75,17 @@ test('what Patroni and its PostgreSQL write between traces stays apart', () => {
   `);
 });
 
-test.each(['redis', 'sentinel', 'etcd', 'backend'])('each line of %s is an entry', (name) => {
+test.each(['redis', 'sentinel', 'etcd', 'backend'])('each line of the %s log is its own entry', (name) => {
   expect(entriesOf(stamped(name)).every((entry) => entry.length === 1)).toBe(true);
 });
 
-test('a trace without a line that logged it is an entry of its own', () => {
+test('a traceback without a preceding error message is its own entry', () => {
   const text =
     'listening on 8080\nTraceback (most recent call last):\n  File "x.py", line 1\nValueError: no\nlistening again';
   expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([1, 3, 1]);
 });
 
-test('frames, causes and the exception itself of Java belong to the line above', () => {
+test('a Java exception with its frames and causes is grouped with the line above', () => {
   const text = `2026-11-23 21:00:00,123 ERROR [main] Orders - could not save
 java.lang.IllegalStateException: no connection
 	at com.example.Orders.save(Orders.java:12)
@@ -96,7 +96,7 @@ com.example.Orders: started`;
   expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([5, 1, 1]);
 });
 
-test('an error of Node with its frames and properties is one entry, and so is an object over many lines', () => {
+test('a Node error with its frames and properties is one entry, and so is a multi-line object', () => {
   const text = `listening
 Error: refused
     at connect (net.js:1:2) {
@@ -111,7 +111,7 @@ done`;
   expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([1, 6, 3, 1]);
 });
 
-test('a panic of Go is one entry with its goroutines', () => {
+test('a Go panic with its goroutines is one entry', () => {
   const text = `panic: boom
 
 goroutine 1 [running]:
@@ -123,7 +123,7 @@ created by main.start
   expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([7, 1]);
 });
 
-test('a line more than a second after the one before begins an entry, and the first one does', () => {
+test('the first line, and any line more than a second after the previous one, starts a new entry', () => {
   const entryOf = entryTracker();
   const line = Buffer.from('  indented');
   const moments = [0, 900, 1800, 2801, 2802].map((ms) => ({ ms, ns: 0 }));

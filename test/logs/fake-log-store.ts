@@ -3,20 +3,20 @@ import type { StackError } from '../../source/base/errors.ts';
 import type { Engine, LogRange } from '../../source/engine/types.ts';
 import { frame } from './frame.ts';
 
-/** Logs as an engine keeps and tells them: from a moment on that belongs to them, the tail taken first, always in one order. */
+/** Fakes an engine's log API: `since` is inclusive, `tail` is applied first, and the order is always the same. */
 export type LogStore = {
   readonly logs: Engine['logs'];
-  /** What was asked for, in turn. */
+  /** The requests received, oldest first. */
   readonly asked: (LogRange & { readonly id: string })[];
-  /** `at`: epoch ms. */
+  /** Appends a log line. `at` is in epoch ms. */
   write(id: string, text: string, at: number, kind?: 'out' | 'err'): void;
-  /** The container has ended: nobody follows any more. */
+  /** Simulates a container exit by ending its follow streams. */
   end(id: string): void;
-  /** All streams break. */
+  /** Breaks all open streams. */
   cut(): void;
-  /** It can't be read, until it is told again. */
+  /** Makes requests for this log fail with `error`, until it is called with null. */
   refuse(id: string, error: StackError | null): void;
-  /** Streams that are open. */
+  /** Number of open streams. */
   readonly open: number;
 };
 

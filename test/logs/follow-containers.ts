@@ -12,7 +12,7 @@ import { docker } from '../helpers/stack.ts';
 
 export const project = 'paws-top-logs';
 
-/** A container of a test's own that runs a Python program; gone when the test has finished. */
+/** Starts a container that runs a Python script. It is removed when the test finishes. */
 export async function program(
   service: string,
   script: string,
@@ -22,7 +22,7 @@ export async function program(
   await docker
     .getContainer(name)
     .remove({ force: true, v: true })
-    .catch(() => {}); // an interrupted run left it
+    .catch(() => {}); // removes a leftover from an interrupted run, if any
   const container = await docker.createContainer({
     name,
     Image: 'paws-top/patroni',
@@ -45,7 +45,7 @@ export async function program(
   return container;
 }
 
-/** Says so many lines a second for so long, each tenth on stderr, numbered from 0. `before` each number: which run it is. */
+/** A script that prints lines numbered from 0 at a fixed rate, every tenth to stderr. Each starts with the run's number. */
 export const counting = (perSecond: number, seconds: number) => `
 import os, signal, sys, time
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
@@ -62,7 +62,7 @@ while number < ${perSecond * seconds}:
 time.sleep(600)
 `;
 
-/** What is missing or doubled of each run's numbers: nothing, when they stand in a row from 0. */
+/** Reports the first missing or duplicated number of each run. Empty if all runs are consecutive from 0. */
 export function gaps(texts: readonly string[]): string[] {
   const runs = Map.groupBy(
     texts.map((text) => text.split(' ').map(Number)),
@@ -74,7 +74,7 @@ export function gaps(texts: readonly string[]): string[] {
   });
 }
 
-/** How many lines a container has written so far, by the engine's own account. */
+/** Counts the lines that a container has written so far, according to the engine. */
 export async function linesOf(container: Docker.Container): Promise<number> {
   const wrote = await container.logs({ stdout: true, stderr: true });
   return (await outputOf(Readable.from([wrote]), Number.POSITIVE_INFINITY)).split('\n').length - 1;
@@ -82,7 +82,7 @@ export async function linesOf(container: Docker.Container): Promise<number> {
 
 export type Heard = { readonly kind: string; readonly text: string; readonly at: number; readonly cut: number };
 
-/** Follows a service of the tests' project, and keeps what it brings. */
+/** Follows a service of the test project and collects its lines. */
 export function follow(service: string, { host = null as string | null, bound = 1_000_000 } = {}) {
   const heard: Heard[] = [];
   const following: Reading = createFollowing({
@@ -104,12 +104,12 @@ export function follow(service: string, { host = null as string | null, bound = 
     heard,
     state: () => following.sources.find(({ source }) => source.service === service)?.state,
     texts: () => heard.filter(({ kind }) => kind !== 'note').map(({ text }) => text),
-    /** In the order of their moments, as they would be shown. */
+    /** Returns the texts of the notes, in arrival order. */
     notes: () => heard.filter(({ kind }) => kind === 'note').map(({ text }) => text),
   };
 }
 
-/** Docker's socket by another way, that can be cut and mended. */
+/** A proxy to Docker's socket that a test can disconnect and restore. */
 export async function breakable(): Promise<{ host: string; cut(): Promise<void>; mend(): Promise<void> }> {
   const folder = mkdtempSync(join(tmpdir(), 'logs-'));
   const path = join(folder, 'engine.sock');

@@ -8,7 +8,7 @@ const kinds = fc.constantFrom('out', 'err');
 const payloads = fc.array(fc.tuple(kinds, fc.uint8Array({ maxLength: 300 })), { maxLength: 30 });
 const cuts = fc.array(fc.nat({ max: 4000 }), { maxLength: 60 });
 
-/** What comes out of chunks, and the text that was no frames. */
+/** Parses chunks. Returns the messages, and the offset of the first data that is not a frame, or -1. */
 function read(chunks: readonly Uint8Array[]): { messages: [string, Buffer, number][]; from: number } {
   const messages: [string, Buffer, number][] = [];
   const frames = frameReader((kind, bytes, from, to, skipped) => {
@@ -21,7 +21,7 @@ function read(chunks: readonly Uint8Array[]): { messages: [string, Buffer, numbe
   return { messages, from: -1 };
 }
 
-test('frames come out as they went in, wherever chunks end', () => {
+test('frames are decoded unchanged, wherever the chunks are split', () => {
   fc.assert(
     fc.property(payloads, cuts, (sent, at) => {
       const bytes = Buffer.concat(sent.map(([kind, payload]) => frame(kind, payload)));
@@ -32,7 +32,7 @@ test('frames come out as they went in, wherever chunks end', () => {
   );
 });
 
-test('a frame in one chunk is not copied', () => {
+test('a frame within one chunk is not copied', () => {
   const bytes = frame('out', Buffer.from('text'));
   let seen: ArrayBufferLike | null = null;
   frameReader((_, from) => {
@@ -41,7 +41,7 @@ test('a frame in one chunk is not copied', () => {
   expect(seen).toBe(bytes.buffer);
 });
 
-test('what is no head is handed back, also in the middle of a chunk and over its border', () => {
+test('an invalid header is reported, even in the middle of a chunk or across two chunks', () => {
   const good = frame('out', Buffer.from('good'));
   for (const [garbage, why] of [
     ['hello, world', 'text'],
@@ -57,7 +57,7 @@ test('what is no head is handed back, also in the middle of a chunk and over its
   }
 });
 
-test('a head that lies costs no memory: what is beyond the limit is counted', () => {
+test('an oversized frame is truncated without being buffered, and the skipped bytes are counted', () => {
   const length = 10 * 1024 * 1024;
   const head = frame('err', Buffer.alloc(0));
   head.writeUInt32BE(length, 4);
@@ -70,7 +70,7 @@ test('a head that lies costs no memory: what is beyond the limit is counted', ()
   expect(messages[1]).toEqual(['out', Buffer.from('next'), 0]);
 });
 
-test('garbage of any kind neither hangs nor throws', () => {
+test('random bytes cause no hang or exception', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), cuts, (bytes, at) => {
       const { messages } = read(chunked(Buffer.from(bytes), at));
@@ -109,7 +109,7 @@ test.each([
   expect(stampOf(text)).toBe(null);
 });
 
-test('the second that was read last is not taken for another', () => {
+test('the cached second is never reused for a different timestamp', () => {
   const reader = stampReader();
   fc.assert(
     fc.property(fc.date({ min: new Date(0), max: new Date('9999-12-31'), noInvalidDate: true }), (date) => {

@@ -52,7 +52,7 @@ const odd = [
   '\u2028',
   'ﾞ',
 ];
-/** Bytes that may be anything, as they are decoded. */
+/** Arbitrary bytes decoded as UTF-8. */
 const garbage = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).toString('utf8'));
 const mixed = fc
   .array(fc.oneof(fc.constantFrom(...sequences, ...odd), fc.string({ unit: 'grapheme', maxLength: 8 })), {
@@ -71,7 +71,7 @@ const shownOf = (line: string): string =>
     .join('');
 const dangerous = /[\x00-\x1f\x7f-\x9f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\p{Surrogate}]/u;
 
-test('what is shown has no controls, whatever a line has', () => {
+test('sanitized text contains no control characters, for any input', () => {
   fc.assert(
     fc.property(lines, (line) => {
       const text = harmless(line);
@@ -85,7 +85,7 @@ test('what is shown has no controls, whatever a line has', () => {
   );
 });
 
-test('what is shown is as wide as it is measured, as a whole, by pieces and by characters', () => {
+test('sanitized text has the same width whether measured whole, by piece or by character', () => {
   fc.assert(
     fc.property(lines, (line) => {
       const pieces = harmlessPieces(line, true);
@@ -97,7 +97,7 @@ test('what is shown is as wide as it is measured, as a whole, by pieces and by c
   );
 });
 
-test('colours kept or not, the text is the same, and only colours are kept', () => {
+test('keeping colours does not change the text, and only colour and style codes are kept', () => {
   fc.assert(
     fc.property(lines, (line) => {
       const pieces = piecesOf(line, true);
@@ -114,7 +114,7 @@ test('colours kept or not, the text is the same, and only colours are kept', () 
   );
 });
 
-test('a terminal is left as it was: one row, the cursor where the measure says', async () => {
+test('a sanitized line takes one row of the measured width and leaves the terminal modes unchanged', async () => {
   const narrowOrHan = fc.array(
     fc.constantFrom(...sequences, '\t', '\r', '\0', '\u202e', '\ud800', '漢', '字', 'é', 'abc', ' '),
     { maxLength: 12 },
@@ -136,7 +136,7 @@ test('a terminal is left as it was: one row, the cursor where the measure says',
   );
 });
 
-test('a level is one of ours or none, and understanding loses no text', () => {
+test('any line yields a known level or none, and parsing loses no message text', () => {
   const head = fc.constantFrom(
     '',
     '{',
@@ -160,7 +160,7 @@ test('a level is one of ours or none, and understanding loses no text', () => {
   );
 });
 
-test('an object is understood as JSON.parse does', () => {
+test('JSON lines are parsed to the same values as by JSON.parse', () => {
   const key = fc
     .string({ minLength: 1 })
     .filter((name) => !/^(level|severity|time|ts|caller|msg|__proto__)$/.test(name));
@@ -179,7 +179,7 @@ test('an object is understood as JSON.parse does', () => {
   );
 });
 
-test('an entry is the moment of a line that came, whatever the lines are', () => {
+test("an entry's timestamp is always that of a received line, for any input", () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.uint8Array({ maxLength: 60 }), fc.integer({ min: -2000, max: 2000 }))),
@@ -200,7 +200,7 @@ test('an entry is the moment of a line that came, whatever the lines are', () =>
   );
 });
 
-/** Milliseconds that it takes at best. */
+/** Returns the best of three run times, in ms. */
 function least(work: () => unknown): number {
   const times = Array.from({ length: 3 }, () => {
     const start = performance.now();
@@ -210,7 +210,7 @@ function least(work: () => unknown): number {
   return Math.min(...times);
 }
 
-/** A machine that is shared may be slow for a while; what is quadratic is so at every time. */
+/** Retries a timing check: a shared machine may be slow for a while, but quadratic code is slow every time. */
 const ever = (holds: () => boolean): boolean => Array.from({ length: 10 }).some(holds);
 
 const unpleasant = {
@@ -231,12 +231,12 @@ const unpleasant = {
   'halves of pairs': '\ud800',
 };
 
-test.each(Object.entries(unpleasant))('a line of 1 MB of %s takes no more than its length is worth', (_, unit) => {
+test.each(Object.entries(unpleasant))('a 1 MB line of %s is processed in linear time', (_, unit) => {
   const of = (length: number) => `{"a":"\x1b[${unit.repeat(length / unit.length)}`;
   const works: ((line: string) => unknown)[] = [levelOf, understand, stripped, (line) => harmlessPieces(line, true)];
   const [short, long] = [of(125_000), of(1_000_000)];
   for (const work of works) {
-    // Eight times the text; quadratic would be sixty-four times the time.
+    // The text is eight times as long, so quadratic code would take sixty-four times as long.
     expect(ever(() => least(() => work(long)) < 32 * least(() => work(short)) + 20)).toBe(true);
   }
   const bytes = Buffer.from(long);

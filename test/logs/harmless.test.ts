@@ -30,11 +30,11 @@ test.each([
   ['漢字\tx', '漢字    x'],
   ['a\u0301\tx', 'a\u0301       x'],
   ['\x00\tx\t', '␀       x       '],
-])('a tab in %j goes to the next eighth column', (text, shown) => {
+])('a tab in %j is expanded to the next 8-column stop', (text, shown) => {
   expect(harmless(text)).toBe(shown);
 });
 
-test('tabs are counted from the beginning of the line, not of a piece', () => {
+test('tab stops count from the start of the line, not of the piece', () => {
   expect(harmlessPieces('abc\x1b[31mdef\tg\x1b[0m\th', true)).toEqual([
     { text: 'abc', sgr: '' },
     { text: 'def  g', sgr: '31' },
@@ -42,10 +42,10 @@ test('tabs are counted from the beginning of the line, not of a piece', () => {
   ]);
 });
 
-test('the end of a line of Windows is not shown', () => {
+test('the carriage return of a Windows line ending is not shown', () => {
   expect(harmlessPieces('text\r', true)).toEqual([{ text: 'text', sgr: '' }]);
 });
 
-test('only the beginning of a long line is looked at', () => {
+test('only the start of a long line is processed', () => {
   expect(harmlessPieces('x'.repeat(1_000_000), true, 100)).toEqual([{ text: 'x'.repeat(100), sgr: '' }]);
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { levelOf } from '../../source/logs/levels.ts';
 import { stamped } from './entries-fixture.ts';
 
-/** How many lines have which level. */
+/** Counts a fixture's lines by level. */
 function tally(name: string): Record<string, number> {
   const found: Record<string, number> = {};
   for (const { text } of stamped(name)) {
@@ -20,7 +20,7 @@ test.each([
   ['redis', { notice: 39, warning: 4, null: 3 }],
   ['sentinel', { notice: 16, warning: 23, null: 1 }],
   ['backend', { null: 27 }],
-])('levels of %s, as it wrote them', (name, expected) => {
+])('the levels in a real %s log are recognized', (name, expected) => {
   expect(tally(name)).toEqual(expected);
 });
 

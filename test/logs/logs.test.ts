@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { createLogs } from '../../source/logs/logs.ts';
 import type { Following, Line, Logs, Sink } from '../../source/logs/types.ts';
 
-/** Logs with a clock that stands until it is moved, and streams that are ours unless they are to be their `own`. */
+/** Creates the logs with a manual clock and fake streams. With `own`, the real follower is used instead. */
 function setUp({ own = false } = {}) {
   let clock = 1_000_000.5;
   let timers: { readonly at: number; readonly run: () => void }[] = [];
@@ -53,7 +53,7 @@ function setUp({ own = false } = {}) {
     get timers() {
       return timers.length;
     },
-    /** Moves the clock, running what is due on the way. */
+    /** Advances the clock and runs the timers that become due. */
     pass(ms: number) {
       const end = clock + ms;
       for (;;) {
@@ -75,7 +75,7 @@ function line(ms: number, text: string, ns = 0): Line {
 const texts = ({ buffer }: Logs) =>
   Array.from({ length: buffer.size }, (_, index) => buffer.text(buffer.slotAt(index)));
 
-test('who subscribed is told at once of the first line, then ten times a second at most', () => {
+test('subscribers are notified promptly of the first line, then at most ten times per second', () => {
   const { logs, add, pass } = setUp();
   let told = 0;
   logs.subscribe(() => {
@@ -95,7 +95,7 @@ test('who subscribed is told at once of the first line, then ten times a second 
   expect(logs.buffer.size).toBeGreaterThan(1_900);
 });
 
-test('nothing wakes while nothing comes', () => {
+test('no timer runs while no lines arrive', () => {
   const all = setUp();
   expect(all.timers).toBe(0);
   all.add(line(1, 'a'));
@@ -104,7 +104,7 @@ test('nothing wakes while nothing comes', () => {
   expect(all.timers).toBe(0);
 });
 
-test('what was settled before anybody was told of it is not told of', () => {
+test('lines that are settled before the notification fires cause no notification', () => {
   const { logs, add, pass } = setUp();
   let told = 0;
   logs.subscribe(() => {
@@ -116,7 +116,7 @@ test('what was settled before anybody was told of it is not told of', () => {
   expect(told).toBe(0);
 });
 
-test('a clock that is set back holds nothing up', () => {
+test('setting the clock back does not stall notifications', () => {
   const { logs, add, pass } = setUp();
   let told = 0;
   logs.subscribe(() => {
@@ -130,7 +130,7 @@ test('a clock that is set back holds nothing up', () => {
   expect(told).toBe(2);
 });
 
-test('settle tells whether anything is new to see', () => {
+test('settle returns whether there is anything new to show', () => {
   const { logs, add, follower } = setUp();
   expect(logs.settle()).toBe(false);
   add(line(1, 'a'));
@@ -143,7 +143,7 @@ test('settle tells whether anything is new to see', () => {
   expect(logs.settle()).toBe(false);
 });
 
-test('a marker stands at its moment, and after all that was there before it, whatever the clocks say', () => {
+test('a marker gets the current time but always sorts after the existing lines, even with clock skew', () => {
   const { logs, add } = setUp();
   add(line(999_000, 'before'));
   logs.mark('first');
@@ -179,7 +179,7 @@ test('new lines are searched as they are settled', async () => {
   }
 });
 
-test('no engine is connected before services are chosen', async () => {
+test('the engine is not connected until services are selected', async () => {
   const all = setUp({ own: true });
   all.logs.mark('nobody reads');
   all.logs.settle();
@@ -191,7 +191,7 @@ test('no engine is connected before services are chosen', async () => {
   all.logs.close();
 });
 
-test('when it is closed, streams are left and nobody is told any more', () => {
+test('close stops the streams and all notifications', () => {
   const all = setUp();
   let told = 0;
   all.logs.subscribe(() => {
@@ -205,7 +205,7 @@ test('when it is closed, streams are left and nobody is told any more', () => {
   expect(all.follower.stopped).toBe(1);
 });
 
-test('levels of all lines are found a few at a time, so that no frame waits for them', () => {
+test('levels are computed in small slices so that no frame is blocked', () => {
   const { logs, add, pass } = setUp();
   const text = Buffer.from(
     `2026-11-23 21:00:00.123 UTC [33] app@paws WARNING:  ${'there is a lot to read here '.repeat(9)}`,

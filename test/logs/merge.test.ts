@@ -18,7 +18,7 @@ const told = ({ source, entry, chunk, start, end }: Waiting): Given => ({
 const inOrder = (lines: readonly Given[]) =>
   [...lines].sort((a, b) => a.ms - b.ms || a.ns - b.ns || a.source - b.source);
 
-/** Streams, each in order, as they are on the engine. */
+/** Generates streams that are each sorted, as the engine stores them. */
 const streams = fc
   .array(fc.array(fc.record({ ms: fc.nat(400), ns: fc.nat(3) }), { maxLength: 60 }), { minLength: 1, maxLength: 8 })
   .map((sources) =>
@@ -30,7 +30,7 @@ const streams = fc
     ),
   );
 
-test('however streams come in, all lines go out in order, each once, and the memory is kept to', () => {
+test('every line is emitted once and sorted, for any interleaving of streams and any memory limit', () => {
   fc.assert(
     fc.property(
       streams,
@@ -55,7 +55,7 @@ test('however streams come in, all lines go out in order, each once, and the mem
         }));
         while (left.length > 0) {
           const able = left.filter(({ source }) => !paused.has(source));
-          expect(able.length).toBeGreaterThan(0); // or it would stand still
+          expect(able.length).toBeGreaterThan(0); // otherwise the merge would deadlock
           const chosen = able[(dice.next().value ?? 0) % able.length];
           if (chosen === undefined) break;
           const line = chosen.lines.shift();
@@ -73,7 +73,7 @@ test('however streams come in, all lines go out in order, each once, and the mem
   );
 });
 
-test('a source that is ahead is asked to pause, and to go on when the others have come after', () => {
+test('a source that is ahead is paused, and resumed when the others catch up', () => {
   const asked: string[] = [];
   let out = 0;
   const merge = createMerge({ out: () => ++out > 0, windowMs: 250, limit: 1, clock: () => 0 });
@@ -91,7 +91,7 @@ test('a source that is ahead is asked to pause, and to go on when the others hav
   expect(out).toBeGreaterThan(50);
 });
 
-test('while no more is wanted nothing goes out, and nothing is lost', () => {
+test('backpressure stops the output without losing lines', () => {
   const seen: string[] = [];
   let wanted = false;
   const out = (line: Waiting) => {
@@ -109,7 +109,7 @@ test('while no more is wanted nothing goes out, and nothing is lost', () => {
   expect(seen).toEqual(['a', 'b', 'c']);
 });
 
-test('lines of two writers of one container, a little out of order, are put right', () => {
+test('slightly out-of-order lines from stdout and stderr of one container are sorted', () => {
   const seen: string[] = [];
   const merge = createMerge({ out: (line) => seen.push(told(line).text) > 0, windowMs: 250, clock: () => 0 });
   const inlet = merge.open(0, () => {});
@@ -123,7 +123,7 @@ test('lines of two writers of one container, a little out of order, are put righ
   expect(seen).toEqual(['first', 'of the first', 'second']);
 });
 
-test('followed lines go out after the window, in order, also when one is late', () => {
+test('live lines are emitted sorted after the window, even if one arrives late', () => {
   const seen: string[] = [];
   let now = 0;
   const out = (line: Waiting) => seen.push(told(line).text) > 0;
@@ -148,7 +148,7 @@ test('followed lines go out after the window, in order, also when one is late', 
   expect(seen).toEqual(['two, earlier', 'one', 'three']);
 });
 
-test('what is new waits for a source that still has to tell of before, and is asked to pause meanwhile', () => {
+test('live lines wait for a source that is still reading history, and their source is paused meanwhile', () => {
   const seen: string[] = [];
   const asked: boolean[] = [];
   const out = (line: Waiting) => seen.push(told(line).text) > 0;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { understand } from '../../source/logs/understand.ts';
 import { stamped } from './entries-fixture.ts';
 
-test('an object is its message and what else it carries, without time, level and place', () => {
+test('a JSON line is parsed into its message and fields, without time, level and caller', () => {
   expect(
     understand(
       '{"level":"warn","ts":"2026-11-23T21:00:00.1Z","caller":"embed/config.go:689","msg":"slow \\"disk\\"","took":"2s","peers":["a","b"],"of":{"a":1},"none":null}',
@@ -20,11 +20,11 @@ test('an object is its message and what else it carries, without time, level and
   });
 });
 
-test('a number keeps all its digits', () => {
+test('a large number keeps all its digits', () => {
   expect(understand('{"msg":"x","lease":7587883012345678901}').fields).toEqual([['lease', '7587883012345678901']]);
 });
 
-test('what pino writes into every line is left out, a pid of others is not', () => {
+test("pino's pid and hostname fields are dropped, but other loggers' pid is kept", () => {
   expect(understand('{"level":30,"time":1795467600123,"pid":7,"hostname":"h","msg":"up","port":1}')).toEqual({
     level: 'info',
     message: 'up',
@@ -34,7 +34,7 @@ test('what pino writes into every line is left out, a pid of others is not', () 
   expect(understand('{"level":"info","msg":"up","pid":7}').fields).toEqual([['pid', '7']]);
 });
 
-test('what only has the name of a time or a level stays', () => {
+test('a field named like a time or level is kept if its value is not one', () => {
   expect(understand('{"message":"x","time":"3 s","level":"loud","t":5}').fields).toEqual([
     ['time', '3 s'],
     ['level', 'loud'],
@@ -58,13 +58,13 @@ test.each([
   expect(understand(line)).toEqual({ level: null, message: line, fields: [], format: 'text' });
 });
 
-test('each line of etcd has a message', () => {
+test('each etcd line has a message and a level', () => {
   const lines = stamped('etcd').map(({ text }) => understand(text));
   expect(lines.filter((line) => line.format !== 'json' || line.message === '' || line.level === null)).toEqual([]);
   expect(lines.flatMap((line) => line.fields.map(([name]) => name))).not.toContain('ts');
 });
 
-test('time and level of PostgreSQL, Patroni and Redis go, who wrote it stays as fields', () => {
+test('the time and level prefixes of PostgreSQL, Patroni and Redis are removed, and the origin is kept as fields', () => {
   expect(understand('2026-11-23 21:00:00.123 UTC [33] app@paws ERROR:  division by zero')).toEqual({
     level: 'error',
     message: 'division by zero',
@@ -97,6 +97,6 @@ test.each([
   '2026-11-23 21:00:00.123 UTC [33] no level',
   'redis: using 172.28.3.1:6379',
   '',
-])('%j stays as it is', (line) => {
+])('%j is left unchanged', (line) => {
   expect(understand(line)).toMatchObject({ message: line, fields: [], format: 'text' });
 });

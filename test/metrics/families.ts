@@ -4,7 +4,7 @@ import { gaugesOf } from '../../source/metrics/gauges.ts';
 import { nasty, type Scene, viewsOf } from '../alerts/story.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
-/** All metrics after that, and after 500 drills, each with a name of its own. */
+/** Returns all metric families after the scenes and after 500 drills with distinct names. */
 export function familiesAfter(...scenes: readonly Scene[]): readonly Family[] {
   const counters = createCounters();
   const views = [...viewsOf(...scenes)];

@@ -10,7 +10,7 @@ const seriesAfter = (...scenes: readonly Scene[]): string[] =>
   exposition(familiesAfter(...scenes), 'prometheus').match(/(?<=^paws_top_).*/gm) ?? [];
 const killed: Scene = [22, stopped('patroni2'), noLeader];
 
-test('a killed leader, while it lasts and afterwards', () => {
+test('metrics reflect a killed leader during and after the outage', () => {
   expect(seriesAfter(killed)).toEqual(
     expect.arrayContaining([
       'verdict{system="patroni"} 3',
@@ -32,31 +32,31 @@ test('a killed leader, while it lasts and afterwards', () => {
   );
 });
 
-test('a stranded client counts at its system', () => {
+test('a stranded client is counted under its system', () => {
   const stranded = [{ client: 'shop', system: 'patroni', connections: 3, member: 'patroni1', leader: 'patroni2' }];
   expect(seriesAfter([1, (snapshot) => ({ ...snapshot, stranded })])).toContain('stranded_clients{system="patroni"} 1');
 });
 
-test('what is not known is left out, and not 0', () => {
+test('an unknown value is omitted rather than reported as 0', () => {
   expect(seriesAfter([1, engineLost(60_000)]).filter((line) => /^(writable|tolerance)/.test(line))).toEqual([]);
 });
 
-test('names stay text in labels', () => {
+test('names are sanitized and escaped in label values', () => {
   expect(seriesAfter([1, named('redis3')])).toContain(`member_up{system="redis",member=${JSON.stringify(asText)}} 1`);
 });
 
-test('100 members and 500 drills make fewer than 2,000 series', () => {
+test('100 members and 500 drills produce fewer than 2,000 series', () => {
   const series = seriesAfter([1, () => healthySnapshot({}, { etcd: 7, patroni: 45, redis: 45, sentinel: 3 })]);
   expect(series.filter((line) => line.startsWith('member_up'))).toHaveLength(100);
   expect(series.length).toBeLessThan(2_000);
 });
 
-test('the page has every metric', () => {
+test('the README documents every metric', () => {
   const page = readFileSync(new URL('../../source/metrics/README.md', import.meta.url), 'utf8');
   expect(familiesAfter().filter(({ name }) => !page.includes(`\`${name}`))).toEqual([]);
 });
 
-test('it answers in the format that is asked for, and says what is wrong with an address', async () => {
+test('the server responds in the requested format, and rejects an invalid or occupied listen address', async () => {
   let families: readonly Family[] | null = null;
   const { url, close } = await serveMetrics('0', () => families);
   onTestFinished(close);

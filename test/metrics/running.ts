@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { eventually, ours } from '../helpers/stack.ts';
 
-/** `paws-top metrics` on the stack, for the length of a test; resolves when it has a verdict. */
+/** Runs `paws-top metrics` on the stack for the duration of a test. Resolves when it has printed a verdict. */
 export async function runMetrics(args: readonly string[], env: Readonly<Record<string, string>>) {
   const child = spawn(process.execPath, [cli, 'metrics', '--listen', '0', ...ours, ...args], {
     env: plainEnvironment(env),

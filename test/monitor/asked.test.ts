@@ -9,7 +9,7 @@ const leader = (value: string | null): Told => ({
   fact: { topic: 'patroni.leader', value },
 });
 
-test("Patroni's answers lag behind its keys: what they said a moment after a change of those is told if it is still so later", () => {
+test('a Patroni response just after a key change may be stale, so it is logged only if later responses confirm it', () => {
   const log = createEventLog();
   const seen = (ms: number, ...told: Told[]) => {
     const snapshot = healthySnapshot();

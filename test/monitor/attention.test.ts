@@ -9,7 +9,7 @@ const ailing = report(h.having(h.healthySnapshot(), h.stopped('redis2')));
 const usual = 1_000;
 
 describe('attention', () => {
-  test('is paid while a verdict has just changed, and ends 2 s after all is well', () => {
+  test('fast polling starts when a verdict changes, and ends 2 s after the stack is healthy', () => {
     const attention = createAttention();
     attention.look(well, 0);
     expect(attention.next(0, usual)).toBe(usual);
@@ -23,7 +23,7 @@ describe('attention', () => {
     expect(attention.next(32_000, usual)).toBe(usual);
   });
 
-  test('lasts a minute at most: what stays degraded costs nothing more', () => {
+  test('fast polling lasts at most a minute, even if the stack stays degraded', () => {
     const attention = createAttention();
     attention.look(well, 0);
     for (let at = 1_000; at < 3_600_000; at += 1_000) attention.look(ailing, at);
@@ -31,7 +31,7 @@ describe('attention', () => {
     expect(attention.next(3_600_000, usual)).toBe(usual);
   });
 
-  test('is paid again when something happens later', () => {
+  test('fast polling starts again on a later event', () => {
     const attention = createAttention();
     attention.look(well, 0);
     attention.look(ailing, 1_000);
@@ -40,7 +40,7 @@ describe('attention', () => {
     expect(attention.next(700_100, usual)).toBe(150);
   });
 
-  test('is a tenth of the time at most where something breaks again and again', () => {
+  test('fast polling is limited to a tenth of the time when failures keep recurring', () => {
     const attention = createAttention();
     let fast = 0;
     for (let at = 0; at < 4 * 3_600_000; at += 1_000) {
@@ -52,14 +52,14 @@ describe('attention', () => {
     expect(fast).toBeGreaterThan(0);
   });
 
-  test('never asks less often than usual', () => {
+  test('fast polling is never slower than the normal interval', () => {
     const attention = createAttention();
     attention.wake(0);
     expect(attention.next(0, 100)).toBe(100);
   });
 });
 
-test('with the budget spent an election is still looked at closely, but not each of many', () => {
+test('an election triggers fast polling even with the budget spent, but not repeatedly', () => {
   const attention = createAttention();
   const isClose = (at: number): boolean => attention.next(at, usual) < usual;
   let at = 0;
@@ -73,7 +73,7 @@ test('with the budget spent an election is still looked at closely, but not each
   expect(isClose(at + 2_100)).toBe(false);
 });
 
-test('two reports that differ in figures have one shape; one who is down, another', () => {
+test('reports that differ only in metrics have the same fingerprint, but a stopped member changes it', () => {
   const later = report({ ...h.healthySnapshot(), at: h.now + 400 });
   expect(shapeOf(later)).toBe(shapeOf(well));
   expect(shapeOf(ailing)).not.toBe(shapeOf(well));
@@ -85,7 +85,7 @@ describe('rounds', () => {
     return () => vi.useRealTimers();
   });
 
-  test('follow each other closely when it matters, the full ones at their usual pace', () => {
+  test('quick polls are added during fast polling, while full polls keep the normal interval', () => {
     const rounds: { quick: boolean; at: number }[] = [];
     const rhythm = createRhythm(usual, (quick) => rounds.push({ quick, at: performance.now() }));
     const begun = performance.now();

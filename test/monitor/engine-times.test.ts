@@ -11,19 +11,19 @@ const event = (action: string, at: number, signal?: string): EngineEvent => ({
   attributes: signal === undefined ? {} : { signal },
 });
 
-test('what dies of a signal is dated by that signal', () => {
+test('an exit caused by a signal gets the time of that signal', () => {
   const times = createEngineTimes();
   times.note([event('kill', 1_000, '9'), event('die', 1_090)]);
   expect(times.began(event('die', 1_090))).toBe(1_000);
 });
 
-test('a stop began with its first signal, however many follow', () => {
+test('a stop gets the time of its first signal, however many follow', () => {
   const times = createEngineTimes();
   times.note([event('kill', 1_000, '15'), event('kill', 11_000, '9'), event('die', 11_100)]);
   expect(times.began(event('die', 11_100))).toBe(1_000);
 });
 
-test('a signal that ends nothing, one of an hour ago, and one of the life before are none', () => {
+test('a signal is ignored if it is not terminating, is an hour old, or precedes the last start', () => {
   const times = createEngineTimes();
   times.note([event('kill', 1_000, '1')]);
   expect(times.began(event('die', 1_500))).toBe(1_500);
@@ -33,13 +33,13 @@ test('a signal that ends nothing, one of an hour ago, and one of the life before
   expect(times.began(event('die', 4_001_000))).toBe(4_001_000);
 });
 
-test('what is no end is dated by itself', () => {
+test('an event that is not part of a shutdown keeps its own time', () => {
   const times = createEngineTimes();
   times.note([event('kill', 1_000, '9')]);
   expect(times.began(event('network-connect', 1_500))).toBe(1_500);
 });
 
-test('what has ended has, until it is started; nobody may have heard that', () => {
+test('a container counts as ended until it starts, or until it could have started unnoticed', () => {
   const times = createEngineTimes();
   expect(times.hasEnded(event('network-disconnect', 1_000))).toBe(false);
   times.note([event('die', 1_000)]);

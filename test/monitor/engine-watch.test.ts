@@ -23,20 +23,20 @@ const healthOf = (health: 'starting' | 'unhealthy') => {
   return { ...more, container: { ...container, health } };
 };
 
-test('lists once, then inspects only what an event touched', async () => {
+test('containers are listed once, then inspected only when an event affects them', async () => {
   const engine = fakeEngine([details('a'), details('b')]);
   const { changes } = open(engine);
   await watch.first;
   engine.put(details('b', 'exited'));
   engine.emit({ containerId: 'b', action: 'kill' });
   engine.emit({ containerId: 'b', action: 'die' });
-  // As the events tell it, then as inspected.
+  // Published twice: first from the events, then after inspection.
   await expect.poll(() => changes).toEqual([[], ['kill', 'die'], ['kill', 'die']]);
   expect(states()).toEqual({ a: 'running', b: 'exited' });
   expect(engine.calls).toEqual({ connect: 1, list: 1, inspect: 1 });
 });
 
-test('who gets a SIGKILL has ended, before the engine has cleaned up; who should survive it is found by the heartbeat', async () => {
+test('a SIGKILL marks a container as exited immediately, and the heartbeat corrects this if it survives', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const engine = fakeEngine([details('a'), details('b')]);
@@ -46,7 +46,7 @@ test('who gets a SIGKILL has ended, before the engine has cleaned up; who should
   engine.emit({ containerId: 'b', action: 'kill', attributes: { signal: '9' } });
   await vi.advanceTimersByTimeAsync(100);
   expect(states()).toEqual({ a: 'exited', b: 'exited' });
-  await watch.resync(); // somebody asks for everything anew
+  await watch.resync(); // a resync must not revive them
   expect(states()).toEqual({ a: 'exited', b: 'exited' });
   engine.put(details('a', 'exited'));
   engine.emit({ containerId: 'a', action: 'die', attributes: { exitCode: '137' } });
@@ -57,7 +57,7 @@ test('who gets a SIGKILL has ended, before the engine has cleaned up; who should
   expect(states()).toEqual({ a: 'exited', b: 'running' });
 });
 
-test('a container that was removed is gone after its event', async () => {
+test('a removed container disappears after its destroy event', async () => {
   const engine = fakeEngine([details('a'), details('b')]);
   open(engine);
   await watch.first;
@@ -66,7 +66,7 @@ test('a container that was removed is gone after its event', async () => {
   await expect.poll(() => states()).toEqual({ b: 'running' });
 });
 
-test('what changed while the list was made is seen, though the list is older and comes later', async () => {
+test('changes made during the initial listing are not overwritten by the stale listing', async () => {
   const engine = fakeEngine([details('a'), details('b'), details('c')]);
   const list = engine.holdList();
   open(engine);
@@ -80,7 +80,7 @@ test('what changed while the list was made is seen, though the list is older and
   await expect.poll(() => states()).toEqual({ a: 'exited', c: 'running', d: 'running' });
 });
 
-test('who could not be inspected for the list is inspected until that succeeds', async () => {
+test('a container that could not be inspected for the listing is inspected again until that succeeds', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const engine = fakeEngine([{ ...details('a'), partial: true }, details('b')]);
@@ -95,7 +95,7 @@ test('who could not be inspected for the list is inspected until that succeeds',
 test.each([
   ['a restart that was given up', details('a', 'restarting'), details('a', 'exited')],
   ['checks that fail after a pause', healthOf('starting'), healthOf('unhealthy')],
-])('%s is seen, though the engine tells nothing of it', async (_, before, after) => {
+])('a change without an engine event is detected: %s', async (_, before, after) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const engine = fakeEngine([before, details('b')]);
@@ -107,7 +107,7 @@ test.each([
   expect(engine.calls.inspect).toBe(1);
 });
 
-test('an event of a network names the container, which the engine leaves out', async () => {
+test('a network event gets the container name that the engine omits', async () => {
   const engine = fakeEngine([details('a')]);
   const heard: string[] = [];
   watch = watchEngine({
@@ -121,7 +121,7 @@ test('an event of a network names the container, which the engine leaves out', a
   await expect.poll(() => heard).toEqual(['paws-a-1']);
 });
 
-test('a lost engine is said at once, and what changed meanwhile is seen after the resync', async () => {
+test('a lost engine is reported immediately, and changes are picked up after reconnecting', async () => {
   const engine = fakeEngine([details('a')]);
   open(engine);
   await watch.first;
@@ -129,7 +129,7 @@ test('a lost engine is said at once, and what changed meanwhile is seen after th
   engine.lose();
   await expect.poll(() => watch.view.state).toBe('reconnecting');
   expect(watch.view.problem?.message).toMatch(/socket closed/);
-  expect(states()).toEqual({ a: 'running' }); // the last known, shown as old by its reader
+  expect(states()).toEqual({ a: 'running' }); // the last known state, which the UI shows as stale
   engine.remove('a');
   engine.put(details('c'));
   engine.restore();
@@ -137,7 +137,7 @@ test('a lost engine is said at once, and what changed meanwhile is seen after th
   expect(states()).toEqual({ c: 'running' });
 });
 
-test('without an engine the first answer is the problem, not silence', async () => {
+test('without an engine, the first update reports the connection error', async () => {
   const engine = fakeEngine([]);
   engine.lose();
   const { changes } = open(engine);
@@ -146,7 +146,7 @@ test('without an engine the first answer is the problem, not silence', async () 
   expect(watch.view).toMatchObject({ state: 'reconnecting', problem: { message: 'connection refused' } });
 });
 
-test('an answer that a newer event has overtaken changes nothing', async () => {
+test('an inspect response made stale by a newer event is ignored', async () => {
   const engine = fakeEngine([details('a')]);
   open(engine);
   await watch.first;
@@ -161,7 +161,7 @@ test('an answer that a newer event has overtaken changes nothing', async () => {
   expect(states()).toEqual({ a: 'exited' });
 });
 
-test('what could not be inspected when it changed is inspected again on demand', async () => {
+test('resync retries an inspection that failed', async () => {
   const engine = fakeEngine([details('a')]);
   open(engine);
   await watch.first;

@@ -13,7 +13,7 @@ const told = (at: number, text: string, rest: Partial<Told> = {}): Told => ({
   ...rest,
 });
 
-test('what is remembered stands before what was seen, in the order of time and with ids below 0', () => {
+test('historical events precede observed ones, sorted by time and with negative IDs', () => {
   const log = createEventLog();
   log.add([told(10_000, 'watching')], 10_000);
   log.recall([told(9_000, 'redis2 started'), told(8_000, 'redis2 killed')], 11_000);
@@ -24,7 +24,7 @@ test('what is remembered stands before what was seen, in the order of time and w
   ]);
 });
 
-test('what is remembered of incidents comes first, about events that are told here', () => {
+test('historical incidents come first and refer to the IDs of the historical events', () => {
   const log = createEventLog();
   log.add([told(10_000, 'watching')], 10_000);
   const [incident] = incidentsOf([
@@ -35,7 +35,7 @@ test('what is remembered of incidents comes first, about events that are told he
   expect(log.incidents.map(({ id }) => id)).toEqual([-1]);
 });
 
-test('what was seen here too is not told twice, by its words or by what it says', () => {
+test('a historical event that duplicates an observed one by text or by fact is dropped', () => {
   const log = createEventLog();
   const leads = { source: 'patroni', fact: { topic: 'patroni.leader', value: 'patroni2' } } as const;
   log.add([told(10_000, 'watching'), told(10_100, 'redis2 paused'), told(12_000, 'patroni2 leads', leads)], 10_100);
@@ -59,7 +59,7 @@ test('what was seen here too is not told twice, by its words or by what it says'
   ]);
 });
 
-test('a memory of a fact does not make the next one of the same kind old news', () => {
+test('a historical fact does not suppress a later live event with the same fact', () => {
   const log = createEventLog();
   const fact = { topic: 'redis.master', value: 'redis2' };
   log.recall([told(1, 'redis2 is master', { fact })], 5);
@@ -67,7 +67,7 @@ test('a memory of a fact does not make the next one of the same kind old news', 
   expect(log.events).toHaveLength(2);
 });
 
-test('memories are the first to go where the log is full', () => {
+test('historical events are evicted first when the log is full', () => {
   const log = createEventLog(3);
   log.add([told(10, 'a'), told(11, 'b')], 11);
   log.recall([told(1, 'old'), told(2, 'newer')], 11);

@@ -12,44 +12,44 @@ const tell = (value: string | null, more: Partial<Told> = {}): Told => ({
   fact: { topic, value },
   ...more,
 });
-/** What is told of the same without being an answer that somebody else could give too. */
+/** An event that only implies the topic's value, and has no fact of its own that another source could duplicate. */
 const keyGone = (more: Partial<Told> = {}): Told =>
   tell(null, { text: 'leader key gone', fact: null, implies: [{ topic, value: null }], ...more });
 
-/** A log, what polls and pushes tell it, and what stands there then. */
+/** Creates an event log with helpers to add polled and pushed events and to read the resulting texts. */
 function logging() {
   const log = createEventLog();
   return {
     push: (now: number, ...told: Told[]) => log.add(told, now),
-    /** Seen at `now` in answers that were asked for at `asked`. */
+    /** Adds events observed at `now` in responses that were requested at `asked`. */
     poll: (now: number, asked: number, ...told: Told[]) => log.add(told, now, () => asked),
     texts: () => log.events.map(({ text }) => text),
     log,
   };
 }
 
-describe('one thing, however many tell it', () => {
-  test('pushed, then seen: one event', () => {
+describe('deduplication across sources', () => {
+  test('a change that is pushed and then polled is logged once', () => {
     const { push, poll, texts } = logging();
     push(1_000, tell('patroni2'));
     poll(2_000, 1_900, tell('patroni2'));
     expect(texts()).toEqual(['patroni2 leads']);
   });
 
-  test('seen, then pushed: one event', () => {
+  test('a change that is polled and then pushed is logged once', () => {
     const { push, poll, texts } = logging();
     poll(1_000, 900, tell('patroni2'));
     push(1_001, tell('patroni2'));
     expect(texts()).toEqual(['patroni2 leads']);
   });
 
-  test('the same leader again, after none, is news each time', () => {
+  test('the same leader is logged again after each period without a leader', () => {
     const { push, texts } = logging();
     for (const value of ['patroni1', null, 'patroni1', null, 'patroni1']) push(1_000, tell(value));
     expect(texts()).toEqual(['patroni1 leads', 'no leader', 'patroni1 leads', 'no leader', 'patroni1 leads']);
   });
 
-  test('what follows from another event is not told again', () => {
+  test('a fact implied by another event is not logged again', () => {
     const { push, poll, texts } = logging();
     push(1_000, keyGone());
     poll(1_500, 1_400, tell(null));
@@ -58,7 +58,7 @@ describe('one thing, however many tell it', () => {
     expect(texts()).toEqual(['leader key gone', 'patroni2 leads', 'leader key gone']);
   });
 
-  test('what can happen again with the same answer is told unless it was just pushed', () => {
+  test('a repeatable event with the same value is logged unless it was just pushed', () => {
     const { push, poll, texts } = logging();
     const again = tell('patroni2', { text: 'patroni2 leads anew', again: true });
     push(1_000, tell('patroni2'));
@@ -69,34 +69,34 @@ describe('one thing, however many tell it', () => {
     expect(texts()).toEqual(['patroni2 leads', 'patroni2 leads anew']);
   });
 
-  test('what answers no question is always told', () => {
+  test('an event without a fact is always logged', () => {
     const { push, texts } = logging();
     push(1_000, tell('x', { fact: null }), tell('x', { fact: null }));
     expect(texts()).toEqual(['x leads', 'x leads']);
   });
 });
 
-describe('an answer from before what was pushed', () => {
-  test('is not told, and neither is what was pushed told again after it', () => {
+describe('a polled response older than the last push', () => {
+  test('is not logged, and does not cause the pushed value to be logged again', () => {
     const { push, poll, texts } = logging();
     push(1_000, tell('patroni1'), tell(null), tell('patroni2'));
-    poll(1_200, 950, tell(null)); // asked while nobody led
+    poll(1_200, 950, tell(null)); // requested while there was no leader
     poll(2_200, 2_150, tell('patroni2'));
     expect(texts()).toEqual(['patroni1 leads', 'no leader', 'patroni2 leads']);
   });
 
-  test('is told after all when answers from after it say the same', () => {
+  test('is logged later if newer responses confirm it', () => {
     const { push, poll, texts } = logging();
     push(1_000, tell('patroni2'));
     poll(1_200, 950, tell(null));
     expect(texts()).toEqual(['patroni2 leads']);
-    poll(2_200, 2_150); // nothing has changed since: it still is so
+    poll(2_200, 2_150); // no change since, which confirms it
     expect(texts()).toEqual(['patroni2 leads', 'no leader']);
     poll(3_200, 3_150);
     expect(texts()).toHaveLength(2);
   });
 
-  test('is forgotten when a push says the same meanwhile', () => {
+  test('is discarded if a push reports the same value meanwhile', () => {
     const { push, poll, texts } = logging();
     push(1_000, tell('patroni2'));
     poll(1_200, 950, tell(null));
@@ -105,7 +105,7 @@ describe('an answer from before what was pushed', () => {
     expect(texts()).toEqual(['patroni2 leads', 'no leader']);
   });
 
-  test('with the clock put back nothing waits for it to come round again', () => {
+  test('is logged without delay if the clock was set back', () => {
     const { push, poll, texts } = logging();
     push(3_600_000, tell('patroni2'));
     poll(1_000, 950, tell(null));
@@ -113,11 +113,11 @@ describe('an answer from before what was pushed', () => {
   });
 });
 
-describe('what was learnt of belatedly', () => {
+describe('events that arrive late', () => {
   const late = (value: string | null) =>
     value === null ? keyGone({ at: 9_000, lateSince: 5_000 }) : tell(value, { at: 9_000, lateSince: 5_000 });
 
-  test('is told as far as nobody has seen it meanwhile, where it belongs', () => {
+  test('are logged with the right time unless polling has already observed them', () => {
     const { push, poll, log } = logging();
     push(1_000, tell('patroni1'));
     poll(6_000, 5_900, tell(null, { at: 6_000 }));
@@ -131,19 +131,19 @@ describe('what was learnt of belatedly', () => {
       '8000 patroni3 leads',
       '8000 leader key gone · learnt late',
     ]);
-    // The last of them is what is known, so a further answer like it is no news.
+    // The last late event is the known state, so an equal response is not logged.
     poll(10_000, 9_900, tell('patroni3'));
     expect(log.events).toHaveLength(5);
   });
 
-  test('is news where nobody has seen anything', () => {
+  test('are all logged if polling observed none of them', () => {
     const { push, texts } = logging();
     push(1_000, tell('patroni1'));
     push(9_000, late(null), late('patroni2'));
     expect(texts()).toEqual(['patroni1 leads', 'leader key gone', 'patroni2 leads']);
   });
 
-  test('says the newest last, also where only the beginning was seen', () => {
+  test('end with the newest event even if polling observed only the first', () => {
     const { push, poll, texts } = logging();
     push(1_000, tell('patroni1'));
     poll(6_000, 5_900, tell(null));

@@ -16,14 +16,14 @@ if (first === undefined) throw new Error('the healthy stack has containers');
 const key = `cpu:${first.name}`;
 const [second, minute, hour] = [1_000, 60_000, 3_600_000];
 
-/** Only one container, so that a day of polls takes no time. */
+/** A minimal report that gets only one container, so that a day of polls runs quickly. */
 const bare: Report = { ...healthy, containers: [], etcd: null, patroni: null, redis: null, sentinel: null };
 const withCpu = (cpuPercent: number | null, name = first.name): Report => ({
   ...bare,
   containers: [{ ...first, name, cpuPercent }],
 });
 
-/** A poll each second, whose cpu is what the minute is. */
+/** Records one poll per second, with the minute of the hour as the CPU value. */
 function watched(from: number, to: number, history = createHistory()) {
   for (let at = from; at < to; at += second) history.record(withCpu(Math.floor(at / minute) % 60), at);
   return history;
@@ -39,14 +39,14 @@ test('a point is the average of its bucket, and the array stays the same until t
   expect(history.series(key)).toEqual([20]);
 });
 
-test('time without figures is a gap, not a zero and not a line', () => {
+test('a period without data is a gap, neither zero nor interpolated', () => {
   const history = createHistory();
   history.record(withCpu(10), 0);
   history.record(withCpu(30), 3 * bucketMs);
   expect(history.series(key)).toEqual([10, null, null]);
 });
 
-test('seconds for ten minutes, ten seconds for two hours, minutes for a day; each point is a mean', () => {
+test('graphs have mean values per second for 10 minutes, per 10 seconds for 2 hours and per minute for a day', () => {
   const history = watched(0, 25 * hour + second);
   const graphs = (['10m', '2h', '24h'] as const).map((span) => history.graph(key, span));
   expect(graphs.map(({ stepMs, to, points }) => [stepMs, to / hour, points.length])).toEqual([
@@ -54,7 +54,7 @@ test('seconds for ten minutes, ten seconds for two hours, minutes for a day; eac
     [10 * second, 25, 720],
     [minute, 25, 1_440],
   ]);
-  // The first points are of minutes 50, 0 and 0, the last ones all of minute 59.
+  // The first points are from minutes 50, 0 and 0; the last points are all from minute 59.
   expect(graphs.map(({ points }) => [points[0], points.at(-1)])).toEqual([
     [50, 59],
     [0, 59],
@@ -63,7 +63,7 @@ test('seconds for ten minutes, ten seconds for two hours, minutes for a day; eac
   expect(new Set(graphs[2]?.points.slice(0, 60)).size).toBe(60);
 });
 
-test('a graph is the same array until the next five seconds are over, so that nothing is drawn at every poll', () => {
+test('a graph keeps the same array for five seconds, so that it is not redrawn on every poll', () => {
   const history = watched(0, 2 * minute);
   history.record(withCpu(1), 2 * minute);
   const before = history.graph(key, '10m').points;
@@ -73,19 +73,19 @@ test('a graph is the same array until the next five seconds are over, so that no
   expect(history.graph(key, '10m').points).toHaveLength(before.length + 5);
 });
 
-test('polls that are a little late, or more often than once a second, leave no hole and count the same', () => {
+test('polls that are slightly late or more frequent than once a second leave no gap and do not skew the mean', () => {
   const history = createHistory();
   for (const at of [0, 990, 2_010, 2_990, 4_000, 4_150, 4_300, 5_000]) history.record(withCpu(7), at);
   expect(history.graph(key, '10m').points).toEqual([7, 7, 7, 7, 7]);
 });
 
-test('asked every five seconds, a figure stands for the five seconds before it', () => {
+test('with a five-second interval, each value covers the five seconds before it', () => {
   const history = createHistory(5_000);
   for (let at = 0; at <= 30 * second; at += 5 * second) history.record(withCpu(at / second), at);
   expect(history.graph(key, '10m').points.slice(0, 12)).toEqual([0, 5, 5, 5, 5, 5, 10, 10, 10, 10, 10, 15]);
 });
 
-test('what no answer was had of is a gap in every tier', () => {
+test('a period without responses is a gap in every tier', () => {
   const history = createHistory();
   for (let at = 0; at < hour; at += second) {
     const isDown = at >= 55 * minute && at < 57 * minute;
@@ -103,7 +103,7 @@ test('what no answer was had of is a gap in every tier', () => {
   ).toBe(55);
 });
 
-test('a sleep is a gap and costs nothing, however long', () => {
+test('a system suspend of any length is a gap and is processed quickly', () => {
   for (const slept of [9 * minute, 11 * minute, 5 * hour, 26 * hour, 40 * 365 * 24 * hour]) {
     const history = watched(0, 3 * minute + 7 * second);
     const awake = 3 * minute + 7 * second + slept;
@@ -118,7 +118,7 @@ test('a sleep is a gap and costs nothing, however long', () => {
   }
 });
 
-test('a clock put back by a little changes nothing; by more, what is in its future is dropped', () => {
+test('a small backward clock step changes nothing, and a large one drops the data now in the future', () => {
   const history = watched(0, 2 * hour);
   history.record(withCpu(70), 2 * hour - 3 * second);
   expect(history.graph(key, '10m').to).toBe(2 * hour - 5 * second);
@@ -127,12 +127,12 @@ test('a clock put back by a little changes nothing; by more, what is in its futu
   expect(to).toBe(hour + minute);
   expect(points).toHaveLength(61);
   expect(points.slice(-3)).toEqual([58, 59, 80]);
-  // Of the seconds before nothing is left, but of the ten seconds and minutes.
+  // The earlier per-second data is gone, but the 10-second and minute tiers remain.
   expect(history.graph(key, '10m').points.slice(-62, -58)).toEqual([59, 59, 80, 80]);
   expect(history.graph(key, '2h').points.at(-7)).toBe(59);
 });
 
-test('as it was at a moment: nothing later, and what is no longer kept by the second by what is', () => {
+test('the history as of a past time has no later data, and falls back to coarser tiers', () => {
   const history = watched(0, 3 * hour);
   const then = history.until(hour + 30 * second);
   expect(then.graph(key, '24h').to).toBe(hour);
@@ -146,7 +146,7 @@ test('as it was at a moment: nothing later, and what is no longer kept by the se
   expect(history.until(5 * hour).graph(key, '2h')).toEqual(history.graph(key, '2h'));
 });
 
-test('every figure of a report is kept, of a reading that is current', () => {
+test('every metric of a report is recorded if its reading is current', () => {
   const keys = figureKinds.flatMap((kind) => figures[kind].map((figure) => figure.key));
   expect(new Set(keys).size).toBe(keys.length);
   const history = createHistory();
@@ -159,14 +159,14 @@ test('every figure of a report is kept, of a reading that is current', () => {
   expect(shown).toMatchObject({ 'tps:patroni2': 41.5, 'ops:redis1': 120, 'clients:redis2': 4, 'etcd-lag:etcd1': 0 });
   expect(shown['etcd-latency:etcd1']).toBeGreaterThan(0);
   expect(shown['etcd-latency:etcd3']).toBeUndefined();
-  // A leader is behind nobody.
+  // A leader has no replication lag.
   expect(shown['patroni-lag:patroni2']).toBeUndefined();
   expect(shown['patroni-lag:patroni1']).toBe(0);
   expect(history.series('cpu')).toEqual([]);
   expect(history.series('nonsense:etcd1')).toEqual([]);
 });
 
-test('who is gone is kept for a day, and so many of them at most', () => {
+test('series of removed containers are kept for a day, and their number is limited', () => {
   const history = watched(0, 10 * minute);
   for (let at = 10 * minute; at <= 24 * hour; at += minute) history.record(bare, at);
   expect(history.graph(key, '24h').points).toHaveLength(1_440);
@@ -180,7 +180,7 @@ test('who is gone is kept for a day, and so many of them at most', () => {
   expect(history.bytes()).toBeLessThan(2 ** 21);
 });
 
-test('a day at one poll a second fills what is kept, and the second day takes no more memory', () => {
+test('a day of polls fills the history, and the second day uses no more memory', () => {
   const history = createHistory();
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
@@ -194,7 +194,7 @@ test('a day at one poll a second fills what is kept, and the second day takes no
   expect(days[1]?.heap).toBeLessThan((days[0]?.heap ?? 0) + 2 ** 20);
 });
 
-test('whatever the rhythm of polls, each tier is the mean of what was read in its time', () => {
+test('for any poll timing, each tier holds the mean of the values read in each slot', () => {
   const pace = fc.oneof(fc.integer({ min: 100, max: 1_300 }), fc.integer({ min: 1_000, max: 90_000 }));
   const poll = fc.tuple(pace, fc.option(fc.integer({ min: 0, max: 1_000 })));
   fc.assert(

@@ -10,7 +10,7 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 const names = ['redis1', 'redis2', 'redis3'];
 const claims = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
 
-/** Only Redis members; each asked through `ask`. */
+/** Creates a monitor of Redis members only, each queried through `ask`. */
 function watch(
   engine: FakeEngine,
   ask: (name: string) => Promise<unknown>,
@@ -52,7 +52,7 @@ const answer = async (name: string): Promise<unknown> => claims.get(name);
 const redis = () => monitor.store.get()?.report.redis?.members ?? [];
 const reading = (name: string) => redis().find((member) => member.name === name)?.reading;
 
-test('a hung member turns stale, then failed, and no other row ages with it', async () => {
+test('a hung member becomes stale, then failed, without delaying the other members', async () => {
   let hung = false;
   const engine = fakeEngine(names.map((name) => details(name)));
   const ask = (name: string) =>
@@ -76,7 +76,7 @@ test('a hung member turns stale, then failed, and no other row ages with it', as
   expect(oldest).toBeLessThan(2_000);
 });
 
-test('a container that dies is absent before anybody had to time out', async () => {
+test('a container that exits is reported as absent without waiting for a timeout', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer);
   await monitor.refresh();
@@ -86,7 +86,7 @@ test('a container that dies is absent before anybody had to time out', async () 
   await expect.poll(() => reading('redis3')).toBe('absent');
 });
 
-test('a survey from before a death, which ends after it, does not bring back the dead', async () => {
+test('a discovery that starts before an exit and finishes after it does not revive the container', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   let [begun, over] = [Promise.withResolvers<void>(), Promise.resolve()];
   const surveyed = () => {
@@ -105,7 +105,7 @@ test('a survey from before a death, which ends after it, does not bring back the
   await expect.poll(() => reading('redis3')).toBe('absent');
   [begun, over] = [Promise.withResolvers(), later.promise];
   end.resolve();
-  await begun.promise; // the next one, which would put it right
+  await begun.promise; // the next discovery, which would correct the state
   const seen: (string | undefined)[] = [];
   monitor.store.subscribe(() => seen.push(reading('redis3')));
   await expect.poll(() => seen.length).toBeGreaterThan(2);
@@ -113,7 +113,7 @@ test('a survey from before a death, which ends after it, does not bring back the
   later.resolve();
 });
 
-test('a member that is removed stays on the list as missing', async () => {
+test('a removed member stays in the list as missing', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer);
   await monitor.refresh();
@@ -125,7 +125,7 @@ test('a member that is removed stays on the list as missing', async () => {
   expect(reading('redis3')).toBe('absent');
 });
 
-test('a lost engine keeps what was known, says since when, and comes back by itself', async () => {
+test('a lost engine is reported, the last known state is kept, and the monitor reconnects', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer);
   monitor.start();
@@ -139,7 +139,7 @@ test('a lost engine keeps what was known, says since when, and comes back by its
   expect(texts?.length).toBeGreaterThanOrEqual(2);
 });
 
-test('after stop nothing is published any more', async () => {
+test('nothing is published after stop', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer);
   monitor.start();
@@ -149,13 +149,13 @@ test('after stop nothing is published any more', async () => {
     published += 1;
   });
   engine.put(details('redis1', 'exited'));
-  engine.emit({ containerId: 'redis1', action: 'die' }); // on its way when it stops
+  engine.emit({ containerId: 'redis1', action: 'die' }); // still in flight when the monitor stops
   await monitor.stop();
   await new Promise((resolve) => setTimeout(resolve, 3 * 200));
   expect(published).toBe(0);
 });
 
-test('the stack that is watched stays the one, whatever else grows beside it', async () => {
+test('later discoveries stay on the stack that was found first', async () => {
   const asked: (string | null)[] = [];
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer, { surveyed: (stack) => asked.push(stack) });
@@ -164,7 +164,7 @@ test('the stack that is watched stays the one, whatever else grows beside it', a
   await expect.poll(() => asked).toEqual([null, 'paws']);
 });
 
-test('what happened to a container is told with the time of the engine, by our clock', async () => {
+test("container events use the engine's timestamp, converted to the local clock", async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   engine.setAhead(90_000);
   monitor = watch(engine, answer);
@@ -185,7 +185,7 @@ const toldOf = (service: string) =>
     ?.events.filter(({ source, subject }) => source === 'docker' && subject === service)
     .map(({ at, text }) => `${at} ${text}`);
 
-test('two deaths in one breath are two, and what is looked at afterwards tells neither again', async () => {
+test('two quick exits are logged as two events, and later inspection duplicates neither', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer);
   monitor.start();
@@ -199,12 +199,12 @@ test('two deaths in one breath are two, and what is looked at afterwards tells n
   await expect.poll(() => toldOf('redis3')).toEqual(all);
   engine.put(details('redis3'));
   engine.emit({ containerId: 'redis3', action: 'start', at: at + 300 });
-  // Longer than what is looked at is held to be from before the last event.
+  // Wait longer than the period in which an inspect result is assumed to predate the last event.
   await expect.poll(() => Date.now() - at).toBeGreaterThan(2_500);
   expect(toldOf('redis3')).toEqual([...all, `${at + 300} redis3 started`]);
 });
 
-test('what happened while the engine was lost is seen when it is back, once', async () => {
+test('a change during an engine outage is logged once after reconnecting', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer);
   monitor.start();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { createPoller } from '../../source/monitor/members/poller.ts';
 
-test('a poll while one is under way is dropped, not queued', async () => {
+test('a poll requested while one is in flight is dropped, not queued', async () => {
   const answer = Promise.withResolvers<string>();
   let asked = 0;
   const poller = createPoller(
@@ -22,7 +22,7 @@ test('a poll while one is under way is dropped, not queued', async () => {
   expect(asked).toBe(1);
 });
 
-test('a failure keeps the last good answer and says why', async () => {
+test('a failure keeps the last successful response and records the error', async () => {
   let clock = 1_000;
   const answers = [() => 'leader', () => Promise.reject(new StackError('timeout', 'did not answer within 1 s'))];
   const poller = createPoller<string>(
@@ -40,7 +40,7 @@ test('a failure keeps the last good answer and says why', async () => {
   });
 });
 
-test('a probe that could not be opened is opened again at the next poll', async () => {
+test('a probe that failed to open is opened again on the next poll', async () => {
   let tries = 0;
   const poller = createPoller<string>(
     async () => {
@@ -56,7 +56,7 @@ test('a probe that could not be opened is opened again at the next poll', async 
   expect(poller.attempts).toMatchObject({ value: 'back', problem: null });
 });
 
-test('a probe opened after the poller was closed is closed at once', async () => {
+test('a probe that opens after the poller was closed is closed immediately', async () => {
   const opened = Promise.withResolvers<void>();
   let closed = false;
   const poller = createPoller<string>(

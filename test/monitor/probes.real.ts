@@ -16,7 +16,7 @@ beforeAll(async () => {
   engine.close();
 });
 
-/** Asks all members of a system twice, over one connection each; the second answers. */
+/** Queries each member of a system twice over one connection, and returns the second responses. */
 async function askAll<K extends keyof Claims>(probed: K): Promise<readonly Claims[K][]> {
   const system = probed === 'postgres' ? 'patroni' : probed;
   const members = ways.filter((access) => access.member.system === system);
@@ -34,7 +34,7 @@ async function askAll<K extends keyof Claims>(probed: K): Promise<readonly Claim
   );
 }
 
-test('three etcd members believe in one leader, in one term', async () => {
+test('three etcd members agree on the leader and the term', async () => {
   const claims = await askAll('etcd');
   expect(new Set(claims.map((claim) => claim.leaderId)).size).toBe(1);
   expect(new Set(claims.map((claim) => claim.term)).size).toBe(1);
@@ -46,7 +46,7 @@ test('three etcd members believe in one leader, in one term', async () => {
   }
 });
 
-test('one Patroni member leads, and every member sees the same cluster', async () => {
+test('one Patroni member is the leader, and every member reports the same cluster', async () => {
   const claims = await askAll('patroni');
   const leaders = claims.filter((claim) => claim.role === 'primary');
   expect(leaders).toHaveLength(1);
@@ -58,20 +58,20 @@ test('one Patroni member leads, and every member sees the same cluster', async (
   }
 });
 
-test('one Postgres is writable, the others replay what it writes', async () => {
+test('one PostgreSQL server is writable, and the others replicate from it', async () => {
   const claims = await askAll('postgres');
   const primaries = claims.filter((claim) => !claim.inRecovery);
   expect(primaries).toMatchObject([{ readOnly: false }]);
   expect(primaries[0]?.replication.map((stream) => stream.state)).toEqual(['streaming', 'streaming']);
   for (const claim of claims) {
-    expect(claim.tps).toBeNull(); // two asks in a row are too close for a rate
+    expect(claim.tps).toBeNull(); // the two queries are too close together to compute a rate
     expect(claim.sizeBytes).toBeGreaterThan(1e6);
     expect(claim.connections).toBeGreaterThan(0);
     expect(claim.maxConnections).toBeGreaterThan(claim.connections);
   }
 });
 
-test('Postgres has a rate once its statistics have had a second', async () => {
+test('PostgreSQL reports a transaction rate once its statistics span a second', async () => {
   const access = ways.find(({ member }) => member.system === 'patroni');
   if (access === undefined) throw new Error('no Patroni member');
   const probe = await openProbe('postgres', access, deadlineMs);
@@ -79,7 +79,7 @@ test('Postgres has a rate once its statistics have had a second', async () => {
   probe.close();
 });
 
-test('one Redis is master and its replicas are linked to it', async () => {
+test('one Redis member is the master, and its replicas are connected to it', async () => {
   const claims = await askAll('redis');
   expect(claims.filter((claim) => claim.role === 'master')).toMatchObject([{ replicas: [{}, {}] }]);
   expect(claims.filter((claim) => claim.link === 'up')).toHaveLength(2);
@@ -98,7 +98,7 @@ test('three Sentinels agree on the master and could fail over', async () => {
   }
 });
 
-test.each(['etcd', 'redis', 'sentinel'] as const)('%s: nothing is left open after close', async (probed) => {
+test.each(['etcd', 'redis', 'sentinel'] as const)('%s: no socket is left open after close', async (probed) => {
   const before = process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length;
   await askAll(probed);
   await expect

@@ -11,14 +11,14 @@ import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
-/** A path in a folder of the test's own. */
+/** Returns a path in a temporary directory that is removed after the test. */
 export function newPath(name = 'recording'): string {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-recording-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   return join(folder, name);
 }
 
-/** The healthy stack so many ms later, with figures that moved. */
+/** Returns a snapshot of the healthy stack `ms` later, with changed metrics. */
 export function seenAt(ms: number, change: Partial<Snapshot> = {}): Snapshot {
   const healthy = healthySnapshot();
   const containers = healthy.containers.map((row, index) => ({
@@ -42,7 +42,7 @@ export const eventAt = (ms: number, text: string): StackEvent => ({
   fact: null,
 });
 
-/** A recorder on a store of the test's own. */
+/** Starts a recorder with its own store. */
 export function recorderAt(path: string, options: Partial<RecorderOptions> = {}) {
   const store = createStore();
   const history = createHistory();
@@ -67,7 +67,7 @@ function expectNoEnd(error: Error): never {
   throw error;
 }
 
-/** Closed when the test ends. */
+/** Opens a recording and closes it when the test ends. */
 export function opened(path: string): OpenedRecording {
   const recording = openRecording(path);
   onTestFinished(() => recording.close());

@@ -4,7 +4,7 @@ import { remember } from '../../source/monitor/roster.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
-/** Redis members by name, with what else they are known as. */
+/** Builds a discovery result from Redis member names and their aliases. */
 function found(members: Readonly<Record<string, readonly string[]>>): Discovered {
   const access = Object.entries(members).map(([name, aliases]) =>
     accessTo(1, 'redis', { member: { name, system: 'redis', container: name, aliases } }),
@@ -21,7 +21,7 @@ function found(members: Readonly<Record<string, readonly string[]>>): Discovered
 const aliases = ({ access }: Discovered) =>
   Object.fromEntries(access.map(({ member }) => [member.name, member.aliases]));
 
-test('a member keeps the address that it had until another one has it, also when its container is gone', () => {
+test('a member keeps its last address until another member takes it, even if its container is gone', () => {
   const first = found({ redis1: ['redis1', 'c0ffee', '10.0.0.1'], redis2: ['redis2', '10.0.0.2'] });
   const stopped = remember(first, found({ redis1: ['redis1'], redis2: ['redis2', '10.0.0.2'] }));
   expect(aliases(stopped)).toEqual({ redis1: ['redis1', '10.0.0.1'], redis2: ['redis2', '10.0.0.2'] });

@@ -44,7 +44,7 @@ function watchBackend() {
   return {
     lines,
     isStranded: () => stranded.read().stranded !== undefined,
-    /** One sample each, `ms` apart; null: no connection. */
+    /** Takes one sample per given peer address, `ms` apart. null means that there is no connection. */
     async sampledAt(ms: number, ...samples: readonly (string | null)[]): Promise<void> {
       for (const peer of samples) {
         peers = peer === null ? [] : [peer];
@@ -54,7 +54,7 @@ function watchBackend() {
     },
     async connectedFor(seconds: number, ...to: readonly string[]): Promise<void> {
       peers = to;
-      // Each sample also reads this machine's sockets, which is slow on a busy one: few samples, far apart.
+      // Use few samples, far apart: each one also reads this machine's sockets, which is slow under load.
       for (let sample = 0; sample < 2; sample += 1) {
         vi.advanceTimersByTime(seconds * 500);
         await stranded.looked();
@@ -75,7 +75,7 @@ test('a client that drops its connection after each error is reported once, unti
   expect([backend.isStranded(), backend.lines.length]).toEqual([false, 2]);
 });
 
-test('a client that stays away for 30 s is no longer stranded', async () => {
+test('a client that stays disconnected for 30 s is no longer stranded', async () => {
   const backend = watchBackend();
   await backend.connectedFor(4, former);
   await backend.connectedFor(25);
@@ -86,7 +86,7 @@ test('a client that stays away for 30 s is no longer stranded', async () => {
 
 const briefly = Array.from({ length: 8 }, () => [former, null]).flat();
 
-test('a client that no two samples in a row see is sampled rapidly, and found', async () => {
+test('a client with connections too short for two consecutive samples is found by sampling faster', async () => {
   const backend = watchBackend();
   await backend.sampledAt(1_200, null, former, null);
   await backend.sampledAt(40, ...briefly);

@@ -13,7 +13,7 @@ const event = (action: string, attributes: Record<string, string> = {}): EngineE
 });
 const running = { ...details('a'), pid: 7 };
 
-test('a death tells the exit code, and that there is no process any more', () => {
+test('a die event sets the exit code and clears the process ID', () => {
   expect(told(running, event('die', { exitCode: '137' }))).toMatchObject({
     pid: null,
     container: { state: 'exited', exitCode: 137, startedAt: null },
@@ -21,12 +21,15 @@ test('a death tells the exit code, and that there is no process any more', () =>
   expect(told(running, event('die'))?.container.exitCode).toBeNull();
 });
 
-test('pause and unpause are told by their events', () => {
+test('pause and unpause events update the container state', () => {
   const paused = told(running, event('pause'));
   expect(paused?.container.state).toBe('paused');
   expect(told(paused ?? running, event('unpause'))?.container.state).toBe('running');
 });
 
-test.each(['kill', 'start', 'health_status: healthy', 'rename'])('%s tells too little: it is inspected', (action) => {
-  expect(told(running, event(action))).toBeNull();
-});
+test.each(['kill', 'start', 'health_status: healthy', 'rename'])(
+  'a %s event carries too little information, so the container must be inspected',
+  (action) => {
+    expect(told(running, event(action))).toBeNull();
+  },
+);

@@ -30,7 +30,7 @@ const incident = (id: number, from: number, to: number | null): Incident => ({
   events: [id],
 });
 
-/** Travel over these snapshots; what it tells is counted. */
+/** Sets up time travel over these snapshots and counts its notifications. */
 function travelling(
   snapshots: Snapshot[],
   { events = [], incidents = [] }: { events?: readonly StackEvent[]; incidents?: readonly Incident[] } = {},
@@ -52,7 +52,7 @@ function travelling(
     store,
     unsubscribe,
     told: () => told,
-    /** Seconds after the first snapshot; null: now. */
+    /** The position in seconds after the first snapshot; null in the live view. */
     at: () => {
       const { at } = travel.position();
       return at === null ? null : (at - start) / second;
@@ -65,7 +65,7 @@ function travelling(
   };
 }
 
-test('now is what the monitor shows, and every view of it is told', () => {
+test("the live view shows the monitor's current state and notifies on every update", () => {
   const { travel, take, told, at, store } = travelling(everySecond(3));
   expect([at(), told(), travel.position().moves]).toEqual([null, 1, true]);
   take(taken(4));
@@ -74,7 +74,7 @@ test('now is what the monitor shows, and every view of it is told', () => {
 });
 
 describe('by second', () => {
-  test('back and forth; past the newest it is now again', () => {
+  test('steps back and forward, and returns to the live view after the newest snapshot', () => {
     const { travel, at, shown } = travelling(everySecond(5));
     travel.step('second', -1);
     travel.step('second', -1);
@@ -88,7 +88,7 @@ describe('by second', () => {
     expect(at()).toBeNull();
   });
 
-  test('nothing moves before the first', () => {
+  test('does not step back past the first snapshot', () => {
     const { travel, at, told } = travelling(everySecond(1));
     travel.step('second', -1);
     expect([at(), told()]).toEqual([0, 2]);
@@ -96,7 +96,7 @@ describe('by second', () => {
     expect([at(), told()]).toEqual([0, 2]);
   });
 
-  test('where only each tenth is kept, a step is ten', () => {
+  test('steps ten seconds where only every tenth snapshot is kept', () => {
     const { travel, at } = travelling([taken(0), taken(10), taken(20), taken(21)]);
     const visited = Array.from({ length: 3 }, () => {
       travel.step('second', -1);
@@ -107,7 +107,7 @@ describe('by second', () => {
     expect(at()).toBe(10);
   });
 
-  test('where nothing is kept, nothing moves', () => {
+  test('does not move when there are no snapshots', () => {
     const { travel, at } = travelling([]);
     travel.step('second', -1);
     travel.goTo(start);
@@ -115,7 +115,7 @@ describe('by second', () => {
   });
 });
 
-test('in the past the monitor goes on and nothing is told of it; back now, it is', () => {
+test('live updates cause no notifications while viewing the past, and appear on return to the live view', () => {
   const { travel, take, told, shown } = travelling(everySecond(3));
   travel.step('second', -1);
   const [before, view] = [told(), travel.store.get()];
@@ -126,7 +126,7 @@ test('in the past the monitor goes on and nothing is told of it; back now, it is
   expect([told(), shown()]).toEqual([before + 1, 5]);
 });
 
-test('by event and by incident, to the first that shows what it did', () => {
+test('stepping by event or incident lands on the first snapshot that shows its effect', () => {
   const events = [
     eventOf({ id: 1, at: start + 2_000, seenAt: start + 2_100 }),
     eventOf({ id: 2, at: start + 5_000 }),
@@ -144,7 +144,7 @@ test('by event and by incident, to the first that shows what it did', () => {
   expect(walk('incident', 1, 2)).toEqual([7, null]);
 });
 
-test('what shows is of that moment: its snapshot with a report made of it, events so far, incidents that still went on', () => {
+test("a past view has that moment's snapshot and report, the events up to then and the incidents as known then", () => {
   const snapshots = everySecond(9).map((snapshot, at) => (at < 5 ? snapshot : having(snapshot, stopped('patroni1'))));
   const events = [eventOf({ id: 1, at: start + 1_000 }), eventOf({ id: 2, at: start + 5_000 })];
   const incidents = [incident(1, 1, 2), incident(2, 5, 8)];
@@ -159,11 +159,11 @@ test('what shows is of that moment: its snapshot with a report made of it, event
   const after = travel.store.get();
   expect(after?.report.verdict.level).not.toBe('ok');
   expect(after?.events).toEqual(events);
-  // That it would end was not known then; made of these events alone, there is none.
+  // The incident's end was not known at that time. Rebuilt from these events alone, there is no incident at all.
   expect(after?.incidents.every(({ to }) => to === null || to <= start + 6_000)).toBe(true);
 });
 
-test('a moment outside of what is kept is the nearest that is', () => {
+test('a time outside the stored range goes to the nearest snapshot', () => {
   const { travel, at } = travelling(everySecond(5));
   travel.goTo(0);
   expect(at()).toBe(0);
@@ -171,7 +171,7 @@ test('a moment outside of what is kept is the nearest that is', () => {
   expect(at()).toBe(5);
 });
 
-test('who no longer listens is told nothing', () => {
+test('an unsubscribed listener is not notified', () => {
   const { travel, told, unsubscribe, take } = travelling(everySecond(2));
   const before = told();
   unsubscribe();

@@ -24,7 +24,7 @@ const inRange = (counter: string): string => `increase(${counter}[$__range])`;
 const byMember = (expr: string) => ({ '{{member}}': expr });
 const bySystem = (expr: string) => ({ '{{system}} {{cluster}}': expr });
 
-/** What every system's dashboard begins with. */
+/** The rows at the top of every system's dashboard. */
 function head(system: string): readonly (readonly Panel[])[] {
   const own = (name: string): string => `paws_top_${name}{system="${system}"}`;
   return [

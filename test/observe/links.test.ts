@@ -15,7 +15,7 @@ const seen = (graphs?: Graphs) => ({
 });
 const grafana = seen({ by: 'grafana', port: 3000 });
 
-test('an incident leads to its dashboard with a minute on either side, also cut short or selected', () => {
+test('an incident links to its dashboard with a one-minute margin, even when its text is truncated or selected', () => {
   const link = `http://127.0.0.1:3000/d/paws-patroni?from=${now - 60_000}&to=${now + 90_000}`;
   for (const paint of [paintLine, paintPicked]) {
     expect(paint(incidentLinked(spans, grafana, incident), 8, themeFor({}))).toContain(
@@ -24,14 +24,14 @@ test('an incident leads to its dashboard with a minute on either side, also cut 
   }
 });
 
-test('every part has its dashboard', () => {
+test('every system maps to a dashboard, and every dashboard is linked', () => {
   const uids = [...systemNames, 'engine' as const, 'containers' as const].map(
     (system) => /paws-\w+/.exec(incidentLinked(spans, grafana, { ...incident, system })[0]?.link ?? '')?.[0],
   );
   expect(new Set(uids)).toEqual(new Set(Object.values(dashboards).map(({ uid }) => uid)));
 });
 
-test('there is none without observe, or on the Linux console, which would print it', () => {
+test('there is no link without the observe stack, or on the Linux console, which would print the URL', () => {
   expect(incidentLinked(spans, seen(), incident)).toBe(spans);
   expect(paintLine(incidentLinked(spans, grafana, incident), 15, themeFor({ TERM: 'linux' }))).toBe('patroni1 killed');
 });

@@ -12,7 +12,7 @@ const patiently = { timeout: 90_000, interval: 2_000 };
 const alerts = async (expr: string): Promise<string[]> =>
   (await query(expr)).map(({ metric: { alertname, system = '' } }) => `${alertname} ${system}`.trim()).sort();
 
-test('a killed leader fires what it should and nothing else; then every query of panels and rules has data', async () => {
+test('killing the leader fires exactly the expected alerts, and every panel and rule query then has data', async () => {
   await expect.poll(() => withoutData(['min(up) == 1', 'absent(ALERTS)']), patiently).toEqual([]);
   const from = Date.now();
   const { stdout } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', ...ours], { timeoutMs: 200_000 });
@@ -31,7 +31,7 @@ test('a killed leader fires what it should and nothing else; then every query of
   process.stdout.write(`${queries.length} queries have data\n`);
 });
 
-test('two of three etcd killed fire NoQuorum', async () => {
+test('killing two of three etcd members fires the NoQuorum alert', async () => {
   await broken('kill', 'etcd1');
   await broken('kill', 'etcd2');
   await expect.poll(() => alerts('ALERTS{alertstate="firing"}'), patiently).toContain('NoQuorum');

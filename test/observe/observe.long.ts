@@ -14,7 +14,7 @@ process.env.PAWS_PROMETHEUS_PORT ??= '22290';
 let said = '';
 
 async function upObserved(): Promise<void> {
-  // No registry listens there.
+  // No registry listens at this address, so pulling the Grafana image fails.
   const env = { PAWS_GRAFANA_IMAGE: `127.0.0.1:${process.env.PAWS_PROMETHEUS_PORT}/grafana` };
   const { code, stderr } = await runCli(['up', 'full', '--observe', '--install', ...ours], { env, timeoutMs: 590_000 });
   expect(code, stderr).toBe(0);
@@ -23,14 +23,14 @@ async function upObserved(): Promise<void> {
 beforeAll(upObserved);
 afterAll(() => runCli(['down', ...ours]));
 
-test('the stack stays what it is; memory is told, and that there is no Grafana', async () => {
+test('the stack is unchanged, and the output reports memory use and that Grafana is unavailable', async () => {
   await healthy();
   const { profile, containers } = (await status()).report;
   expect([profile, containers.length]).toEqual(['full', 13]);
   expect(said).toMatch(/cannot be pulled.*without Grafana.*observe is up: 4 containers with \d\d+ MB/s);
 });
 
-test('promtool finds nothing in configuration, rules and metrics', async () => {
+test('promtool finds no problems in the configuration, rules and metrics', async () => {
   const watcher = `http://${process.env.PAWS_SUBNET_PREFIX ?? '172.28'}.0.1:9465/metrics`;
   const served = await eventually(() => fetch(watcher).then((answer) => (answer.ok ? answer.text() : null)), 30_000);
   for (const [words, input] of [
@@ -46,12 +46,12 @@ test('promtool finds nothing in configuration, rules and metrics', async () => {
   }
 });
 
-test('every query has data, but for proxies and drills, which observe.apart.ts has', async () => {
+test('every query has data, except the proxy and drill queries, which observe.apart.ts covers', async () => {
   const own = queries.filter((expr) => !/haproxy|pgbouncer|drill_last/.test(expr));
   await expect.poll(() => withoutData(own), { timeout: 90_000, interval: 2_000 }).toEqual([]);
 });
 
-test('a reason on the screen is a link to its graph', async () => {
+test('a verdict reason on the screen links to its graph', async () => {
   const screen = openTerminal({ args: ours });
   onTestFinished(screen.close);
   await screen.waitFor(/watching/, 30_000);
@@ -64,7 +64,7 @@ test('a reason on the screen is a link to its graph', async () => {
   expect(await withoutData([new URL(link).searchParams.get('g0.expr') ?? ''])).toEqual([]);
 });
 
-test('down ends all of it, the process too', async () => {
+test('down removes the observe containers and stops the metrics process', async () => {
   const pid = Number(/as process (\d+)/.exec(said)?.[1]);
   expect(await ownerOf(pid)).not.toBeNull();
   expect(await runCli(['down', ...ours], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
@@ -72,7 +72,7 @@ test('down ends all of it, the process too', async () => {
   expect(await ownerOf(pid)).toBeNull();
 });
 
-test("the screen's Take down ends it too, so that the network goes", async () => {
+test('the Take down action in the UI also stops the observe stack, so that the network is removed', async () => {
   await upObserved();
   const screen = openTerminal({ args: ours });
   onTestFinished(screen.close);

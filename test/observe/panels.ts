@@ -1,12 +1,12 @@
-/** Dashboards in the types of Grafana's own schema, so that the compiler checks them. */
+/** Dashboard builders that use the types of Grafana's schema, so that the compiler checks them. */
 import * as grafana from '@grafana/schema';
 import type { Options as StatOptions } from '@grafana/schema/dist/esm/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen';
 import type { Options as StatesOptions } from '@grafana/schema/dist/esm/raw/composable/statetimeline/panelcfg/x/StateTimelinePanelCfg_types.gen';
 import type { Options as GraphOptions } from '@grafana/schema/dist/esm/raw/composable/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen';
 
-/** By legend. */
+/** PromQL expressions by legend format. */
 type Queries = Readonly<Record<string, string>>;
-/** What 0, 1, … stand for. */
+/** The text and colour for the values 0, 1, and so on. */
 export type Words = readonly (readonly [text: string, color: string])[];
 
 const datasource: grafana.DataSourceRef = { type: 'prometheus', uid: '$datasource' };
@@ -80,7 +80,7 @@ const drills = {
   expr: 'paws_top_drill_last_timestamp_seconds * 1000',
   step: '5s',
   useValueForTime: true,
-  // Title and text may have markup, and a drill's name is its writer's: so it is a tag.
+  // The drill's name is user input and goes into a tag, because the title and text may contain markup.
   titleFormat: 'drill {{result}}',
   tagKeys: 'drill',
 };

@@ -18,7 +18,7 @@ export async function query(expr: string): Promise<readonly Series[]> {
 const rules: readonly Rule[] = parse(readFileSync(new URL('../../compose/observe/rules.yml', import.meta.url), 'utf8'))
   .groups[0].rules;
 
-/** Of panels and annotations; of rules the figure before the comparison, and each metric by itself, which an `or` would hide. */
+/** All panel and annotation queries, each rule without its comparison, and each rule metric alone (`or` could mask it). */
 export const queries: readonly string[] = [
   ...new Set([
     ...[...JSON.stringify(dashboards).matchAll(/"expr":("(?:\\.|[^"\\])*")/g)].map(([, expr = '']) => JSON.parse(expr)),

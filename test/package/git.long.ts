@@ -16,7 +16,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { plainEnvironment } from '../helpers/pty.ts';
 
-// npm builds a package from git in a clone of its own, and links, unpacks and runs it differently for each of these ways.
+// npm builds a git dependency in its own clone, and links, unpacks and runs it differently for each install method.
 
 const root = join(import.meta.dirname, '..', '..');
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'paws-top-git-')));
@@ -24,13 +24,13 @@ const repository = join(scratch, 'repository');
 const url = `git+file://${repository}`;
 const cache = join(scratch, 'cache');
 const env = plainEnvironment({ npm_config_cache: cache, npm_config_prefer_offline: 'true' });
-/** Of no use to a build, and most of what there is to install. */
+/** These tools are not needed for a build and make up most of the install. */
 const tools = ['@biomejs/biome', 'knip', 'node', 'typescript', 'vitest'];
 
 const git = (cwd: string, ...args: string[]) => execFileSync('git', args, { cwd, encoding: 'utf8' });
 
 beforeAll(() => {
-  // This tree as it is, committed or not.
+  // Copy the working tree, including uncommitted changes.
   for (const file of git(root, 'ls-files', '--cached', '--others', '--exclude-standard', '-z').split('\0')) {
     if (file !== '') cpSync(join(root, file), join(repository, file));
   }
@@ -40,7 +40,7 @@ beforeAll(() => {
   git(repository, 'init', '--quiet');
   git(repository, 'add', '--all');
   git(repository, '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--quiet', '--message=tree');
-  // What was downloaded once is used again; what npx keeps for later goes with this test.
+  // Share npm's download cache, but keep the npx cache in this test's directory so that it is removed.
   const known = execFileSync('npm', ['config', 'get', 'cache'], { env: plainEnvironment(), encoding: 'utf8' }).trim();
   mkdirSync(join(known, '_cacache'), { recursive: true });
   mkdirSync(cache);
@@ -48,23 +48,27 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-/** npm downloads what it does not have yet. */
+/** A long timeout, because npm may have to download packages. */
 const patient = { timeout: 600_000 };
 
 test.concurrent.each([
   { way: 'npm install --global', args: ['install', '--global', '--prefix', '.', url], command: 'bin/paws-top' },
   { way: 'npm install', args: ['install', url], command: 'node_modules/.bin/paws-top' },
-])('by $way from git it comes whole, and works from another folder', patient, async ({ way, args, command }) => {
-  const folder = join(scratch, way.replaceAll(' ', '-'));
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'package.json'), '{}');
-  await promisify(execFile)('npm', args, { cwd: folder, env });
-  const run = (...words: string[]) => runCli(words, { command: join(folder, command), cwd: tmpdir() });
-  const { code, stdout, stderr } = await run('replay', 'demo', '--json');
-  expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-  expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
-  expect(await run('status', '--json', '--project', 'nobody')).toMatchObject({ code: 3, stderr: '' });
-});
+])(
+  '$way from git installs a complete package that works from another directory',
+  patient,
+  async ({ way, args, command }) => {
+    const folder = join(scratch, way.replaceAll(' ', '-'));
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'package.json'), '{}');
+    await promisify(execFile)('npm', args, { cwd: folder, env });
+    const run = (...words: string[]) => runCli(words, { command: join(folder, command), cwd: tmpdir() });
+    const { code, stdout, stderr } = await run('replay', 'demo', '--json');
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
+    expect(await run('status', '--json', '--project', 'nobody')).toMatchObject({ code: 3, stderr: '' });
+  },
+);
 
 test.concurrent('npx runs it from git', patient, async () => {
   const args = ['--yes', url, 'replay', 'demo', '--json'];

@@ -5,13 +5,13 @@ import { basename, dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { plainEnvironment } from '../helpers/pty.ts';
 
-// What source/ imports when it is needed, and not before, is a file of its own in the bundle. Of a CommonJS package it has only
-// `default` there, whatever it has from the sources, and nobody would notice until a person needs it.
+// Each lazily imported module is a separate file in the bundle. There, a CommonJS package exports only `default`, even
+// if named imports work from the sources, and that would go unnoticed until a user reached that code.
 
 const root = join(import.meta.dirname, '..', '..');
 const source = join(root, 'source');
 
-/** Every module that is imported by `import()`: its path. */
+/** The paths of all modules that are loaded with `import()`. */
 const modules = new Set(
   globSync('**/*.{ts,tsx}', { cwd: source }).flatMap((file) => {
     const lazy = readFileSync(join(source, file), 'utf8').matchAll(/\bimport\('([^']+)'\)/g);
@@ -23,27 +23,27 @@ const modules = new Set(
   }),
 );
 
-/** What a module of ours says that it exports, for values; what a package does. */
+/** The names that a module exports: parsed from the source for our modules (values only), or loaded for packages. */
 async function namesOf(module: string): Promise<string[]> {
   if (!module.startsWith(source)) return Object.keys(await import(module));
   const text = readFileSync(module, 'utf8');
   return [...text.matchAll(/^export (?:async )?(?:function\*?|const|class) (\w+)/gm)].map(([, name = '']) => name);
 }
 
-/** As esbuild calls it, before a hash: an index by its folder. */
+/** The chunk name that esbuild uses, without the hash. An index file is named after its directory. */
 function nameInBundle(module: string): string {
   const name = basename(module).replace(/\.\w+$/, '');
   return name === 'index' ? basename(dirname(module)) : name;
 }
 
-/** Loads files of the bundle as Node does for users: file → names. */
+/** A script that loads bundle files as Node does for users, and prints each file's export names. */
 const load = `
   const names = {};
   for (const file of process.argv.slice(1)) names[file] = Object.keys(await import(process.cwd() + '/' + file));
   console.log(JSON.stringify(names));
 `;
 
-test('what the bundle imports when it is needed can be loaded, and has the names that it has in the sources', async () => {
+test('every lazily imported module loads from the bundle and has the same exports as in the sources', async () => {
   const bundle = join(root, 'dist', 'bundle');
   const files = globSync('*-????????.js', { cwd: bundle });
   const filesOf = (module: string) => files.filter((file) => file.slice(0, -12) === nameInBundle(module));

@@ -35,7 +35,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-test('it holds the bundle and the stack, and nothing of its own making', () => {
+test('the package contains the bundle and the stack, but no sources, tests or secrets', () => {
   for (const wanted of [
     'dist/cli.js',
     'compose/compose.yaml',
@@ -49,13 +49,13 @@ test('it holds the bundle and the stack, and nothing of its own making', () => {
   expect(strays).toEqual([]);
 });
 
-test('it needs no other package', () => {
+test('the package has no runtime dependencies', () => {
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, unknown>;
   expect(manifest).not.toHaveProperty('dependencies');
   expect(manifest).not.toHaveProperty('optionalDependencies');
 });
 
-test('installed into an empty prefix, it works from another folder', async () => {
+test('the package works from another directory when installed into an empty prefix', async () => {
   const version = await runCli(['--version'], options);
   expect(version).toMatchObject({ code: 0, stderr: '' });
   const status = await runCli(['status', '--json', '--wait', ...ours], options);
@@ -63,13 +63,13 @@ test('installed into an empty prefix, it works from another folder', async () =>
   expect(JSON.parse(status.stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
 });
 
-test('installed, it finds the stack it ships: up has nothing to do', async () => {
+test('the installed package finds its shipped stack, so up has nothing to do', async () => {
   const up = await runCli(['up', 'full'], { ...options, timeoutMs: 100_000 });
   expect(up).toMatchObject({ code: 0 });
   within(up.ms, 30_000);
 });
 
-test('a Node that is too old is told so, in one line', async () => {
+test('an unsupported Node.js version gets a one-line error', async () => {
   const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '18.20.4' } })`;
   const { code, stderr } = await runCli(['--import', `data:text/javascript,${encodeURIComponent(pretend)}`, cli], {
     command: process.execPath,

@@ -11,7 +11,7 @@ import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
-/** redis1 to redis3 as the replicas cache-1 to cache-3 of one service. */
+/** Returns a snapshot in which redis1 to redis3 are the replicas cache-1 to cache-3 of one scaled service. */
 function scaled(): Snapshot {
   const snapshot = healthySnapshot();
   const rename = (name: string): string => name.replace('redis', 'cache-');
@@ -32,7 +32,7 @@ test('a drill finds a scaled member by its name and by its container', () => {
   }
 });
 
-test('a master that is only renamed is no failover', () => {
+test('renaming the master does not count as a failover', () => {
   const { known } = eventsBetween(null, report(healthySnapshot()), 0);
   expect(eventsBetween(known, report(scaled()), 1).events).toEqual([]);
 });

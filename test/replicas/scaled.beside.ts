@@ -86,7 +86,7 @@ function follow(...args: readonly string[]): () => string {
   return () => output;
 }
 
-test('scaling a member while it is watched renames it, and is no change of leader', async () => {
+test('scaling a monitored member renames it without reporting a leader change', async () => {
   const scale = (count: number) =>
     stack.compose('up', '--detach', '--no-recreate', '--scale', `cache=${count}`, 'cache');
   const [events, logs] = [follow('events', '--follow'), follow('logs', 'cache')];

@@ -8,7 +8,7 @@ import { openScreen, viewOf } from './screen.ts';
 
 const started = (asked: readonly string[]) => asked.filter((what) => what.startsWith('start'));
 
-test('an action is chosen from the menu, confirmed, watched, left, found again, read and dismissed', async () => {
+test('an action can be chosen from the menu, confirmed, followed, left running, reopened and dismissed', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type('3x');
@@ -42,7 +42,7 @@ test('an action is chosen from the menu, confirmed, watched, left, found again, 
   await screen.until(/Actions ── patroni1/);
 });
 
-test('r and S say why they ask nothing where nobody is selected', async () => {
+test('r and S show a message instead of a dialog when nothing is selected', async () => {
   const screen = await openScreen({ actions: fakeActions() });
   for (const key of ['5r', 'S']) {
     screen.type(key);
@@ -52,7 +52,7 @@ test('r and S say why they ask nothing where nobody is selected', async () => {
   }
 });
 
-test('r and S ask at once about the selection; S stops what runs and starts what is stopped', async () => {
+test('r and S open a dialog for the selection directly; S stops a running container and starts a stopped one', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions, view: viewOf(having(healthySnapshot(), stopped('etcd2'))) });
   screen.type('2r');
@@ -73,7 +73,7 @@ test('r and S ask at once about the selection; S stops what runs and starts what
   expect(started(actions.asked)).toEqual([]);
 });
 
-test('a choice is taken with Enter or y, and left with n or Esc', async () => {
+test('Enter or y confirms a choice, and n or Esc cancels it', async () => {
   const actions = fakeActions();
   actions.foresee(leaderPreview);
   const screen = await openScreen({ actions });
@@ -91,7 +91,7 @@ test('a choice is taken with Enter or y, and left with n or Esc', async () => {
   expect(started(actions.asked)).toEqual(['start container.restart patroni2: switchover']);
 });
 
-test('the choice to leave it does nothing', async () => {
+test('choosing "leave it as it is" starts nothing', async () => {
   const actions = fakeActions();
   actions.foresee(leaderPreview);
   const screen = await openScreen({ actions });
@@ -104,7 +104,7 @@ test('the choice to leave it does nothing', async () => {
   expect(started(actions.asked)).toEqual([]);
 });
 
-test('what destroys wants the name, and every printable character is text, also while it is looked', async () => {
+test("a destructive action requires the target's name, and printable keys are text input even while the preview loads", async () => {
   const actions = fakeActions();
   const looked = Promise.withResolvers<ReturnType<typeof preview>>();
   actions.foresee(looked.promise);
@@ -125,7 +125,7 @@ test('what destroys wants the name, and every printable character is text, also 
   expect(started(actions.asked)).toEqual(['start patroni.reinitialise patroni1: go']);
 });
 
-test('several that are destroyed are counted aloud', async () => {
+test('a destructive action on several targets is confirmed by typing the action and their number', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type('4j  xremove\r');
@@ -138,7 +138,7 @@ test('several that are destroyed are counted aloud', async () => {
   expect(started(actions.asked)).toEqual(['start container.remove redis2 redis3: go']);
 });
 
-test('a setting is typed, its diff shown, and sent; Esc goes back to what was typed', async () => {
+test('a setting is typed, shown as a diff and sent; Esc returns to the typed input', async () => {
   const actions = fakeActions();
   actions.foresee(settingPreview);
   const screen = await openScreen({ actions });
@@ -161,7 +161,7 @@ test('a setting is typed, its diff shown, and sent; Esc goes back to what was ty
   ]);
 });
 
-test('what has changed since the person looked starts nothing, is shown, and asked anew', async () => {
+test('if the stack changed since the preview, nothing starts and the dialog reopens with a new preview', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type('3r');
@@ -181,7 +181,7 @@ test('what has changed since the person looked starts nothing, is shown, and ask
   ]);
 });
 
-test('why an action did not start is said where it was asked for, and so is why nothing is known of it', async () => {
+test('the dialog shows the error when an action fails to start or its preview fails to load', async () => {
   const actions = fakeActions();
   actions.refuse(new StackError('precondition', 'restart still runs'));
   const screen = await openScreen({ actions });
@@ -198,7 +198,7 @@ test('why an action did not start is said where it was asked for, and so is why 
   expect(started(actions.asked)).toEqual([]);
 });
 
-test('an answer that comes after the dialog was closed changes nothing', async () => {
+test('a preview that arrives after its dialog was closed is ignored', async () => {
   const actions = fakeActions();
   const looked = Promise.withResolvers<ReturnType<typeof preview>>();
   actions.foresee(looked.promise);
@@ -216,7 +216,7 @@ test('an answer that comes after the dialog was closed changes nothing', async (
   await screen.until(/Restart ── patroni2[\s\S]*› restart at once/);
 });
 
-test('P reads the profiles anew, and its dialog is the plan; a long one scrolls under what it asks', async () => {
+test('P reloads the profiles, and a long plan scrolls while the choices stay visible', async () => {
   const actions = fakeActions();
   actions.foresee(planPreview);
   const screen = await openScreen({ size: [60, 15], actions });
@@ -236,7 +236,7 @@ test('P reads the profiles anew, and its dialog is the plan; a long one scrolls 
   expect(started(actions.asked)).toEqual(['start profile.minimal paws: go']);
 });
 
-test('while the profiles are read, and where there are none, that is said', async () => {
+test('the profile menu shows a loading message, and an error if the profiles cannot be read', async () => {
   const actions = fakeActions();
   const reading = Promise.withResolvers<void>();
   const screen = await openScreen({ actions: { ...actions, refresh: () => reading.promise } });
@@ -247,7 +247,7 @@ test('while the profiles are read, and where there are none, that is said', asyn
   expect(screen.text()).toMatch(/stack +Pause everything/);
 });
 
-test('steps scroll, and the newest one is in sight again at the end', async () => {
+test('the steps can be scrolled, and scrolling to the end follows new steps again', async () => {
   const actions = fakeActions();
   actions.go(progress());
   const screen = await openScreen({ size: [60, 15], actions });
@@ -262,7 +262,7 @@ test('steps scroll, and the newest one is in sight again at the end', async () =
   await screen.until(/nearly there/);
 });
 
-test('S stops what runs at its next safe point', async () => {
+test('S stops the running action at its next safe point', async () => {
   const actions = fakeActions();
   actions.go(progress());
   const screen = await openScreen({ actions });
@@ -276,7 +276,7 @@ test('S stops what runs at its next safe point', async () => {
   expect(screen.text()).not.toMatch(/S stop it/);
 });
 
-test('the palette knows actions on everybody, and profiles', async () => {
+test('the command palette offers actions on every target, and profiles', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type(':restart patroni2');
@@ -295,7 +295,7 @@ test('the palette knows actions on everybody, and profiles', async () => {
   await screen.until(/Profile minimal ── paws/);
 });
 
-test('Space marks and goes on, also across a filter; Esc unmarks after the filter; who has gone is no longer marked', async () => {
+test('Space marks a row and moves down; marks survive a filter, and are cleared by Esc or when the row disappears', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type('4  ');
@@ -318,7 +318,7 @@ test('Space marks and goes on, also across a filter; Esc unmarks after the filte
   await screen.until((text) => !text.includes('marked'));
 });
 
-test('marks have served once the action has started', async () => {
+test('marks are cleared when the action starts', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type('2  r');
@@ -328,7 +328,7 @@ test('marks have served once the action has started', async () => {
   expect(started(actions.asked)).toEqual(['start container.restart etcd1 etcd2: go']);
 });
 
-test('an action and a drill exclude one another, and each says why', async () => {
+test('an action and a drill cannot run at the same time, and each shows the reason', async () => {
   const actions = fakeActions();
   const drills = fakeDrills();
   const screen = await openScreen({ actions, drills });
@@ -363,7 +363,7 @@ test('an action and a drill exclude one another, and each says why', async () =>
   expect(drills.asked.filter((asked) => asked.startsWith('heal'))).toEqual([]);
 });
 
-test('what a change that was cut short has left is told, and not while one runs', async () => {
+test('leftovers of an interrupted change are reported, except while an action is running', async () => {
   const actions = fakeActions();
   const drills = fakeDrills({ heals: ['the settings of Patroni are as before'] });
   drills.leave([{ ...leftover, drill: 'action', what: 'change of profile to minimal' }]);
@@ -376,7 +376,7 @@ test('what a change that was cut short has left is told, and not while one runs'
   await screen.until(/▲ change of profile to minimal, by action, 5m ago/);
 });
 
-test('q at the root asks while an action runs; Esc goes back, q again lets it reach a safe point and quits', async () => {
+test('q asks for confirmation while an action runs; Esc cancels, and a second q quits at the next safe point', async () => {
   const actions = fakeActions();
   actions.go(progress());
   const screen = await openScreen({ actions });
@@ -392,11 +392,11 @@ test('q at the root asks while an action runs; Esc goes back, q again lets it re
   );
   actions.stopped();
   expect(await screen.ended).toBe(0);
-  // The shell says what came of it, since nobody can look at the screen any more.
+  // The result is printed to the shell, because the UI is gone.
   expect(screen.errors()).toBe('paws-top: profile minimal: stopped: redis2 and redis3 left\n');
 });
 
-test('Ctrl+C waits for a safe point, at most 15 s, and a second one does not', async () => {
+test('Ctrl+C waits up to 15 s for a safe point, and a second Ctrl+C quits immediately', async () => {
   const actions = fakeActions();
   actions.go(progress());
   const screen = await openScreen({ actions });
@@ -410,7 +410,7 @@ test('Ctrl+C waits for a safe point, at most 15 s, and a second one does not', a
   );
 });
 
-test('SIGTERM waits for a safe point too', async () => {
+test('SIGTERM also waits for a safe point', async () => {
   const actions = fakeActions();
   actions.go(progress());
   const screen = await openScreen({ actions });
@@ -420,7 +420,7 @@ test('SIGTERM waits for a safe point too', async () => {
   expect(await screen.ended).toBe(143);
 });
 
-test('q quits at once when the action is over', async () => {
+test('q quits immediately when the action has finished', async () => {
   const actions = fakeActions();
   actions.go(done());
   const screen = await openScreen({ actions });
@@ -429,7 +429,7 @@ test('q quits at once when the action is over', async () => {
   expect(actions.asked).not.toContain('stop');
 });
 
-test('without actions there is no such key: neither matched nor shown anywhere', async () => {
+test('in read-only mode, the action keys do nothing and are not shown anywhere', async () => {
   const screen = await openScreen({ readOnly: true });
   const before = screen.text();
   screen.type('xrSPeE ');
@@ -441,7 +441,7 @@ test('without actions there is no such key: neither matched nor shown anywhere',
   expect(await screen.until(/: restart▏/)).not.toMatch(/restart (etcd1|the container)|Restart/);
 });
 
-test('nothing is asked of the actions, and no timer runs for them, while none of their layers is open', async () => {
+test('actions are not queried and add no timer while no action layer is open', async () => {
   let asked = 0;
   const actions = fakeActions();
   const counting = {
@@ -461,7 +461,7 @@ test('nothing is asked of the actions, and no timer runs for them, while none of
   expect(screen.timers()).toBe(idle);
 });
 
-test('nothing can be done while the engine does not answer, nor when it goes while one looks at a dialog', async () => {
+test('no action can start while the engine is unreachable, even from a dialog that is already open', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
   screen.type('3r');

@@ -22,15 +22,15 @@ const sizes = [
 type Situation = {
   readonly name: string;
   readonly prepare?: (actions: FakeActions) => void;
-  /** What runs, or has run, when the screen is opened. */
+  /** The action that is running or has finished when the screen opens. */
   readonly running?: ActionProgress;
   readonly keys: string;
-  /** What happens next, once this shows. */
+  /** A further step to perform once the screen matches `shown`. */
   readonly next?: readonly [shown: RegExp, act: (screen: TestScreen, actions: FakeActions) => void];
   readonly until: RegExp;
-  /** What can be read at every size. */
+  /** Patterns that must be visible at every terminal size. */
   readonly facts: readonly RegExp[];
-  /** Kept as a file, to be looked at. */
+  /** The name of the golden file to compare the screen with. */
   readonly golden?: string;
 };
 
@@ -200,7 +200,7 @@ for (const [columns, rows] of sizes) {
   }
 }
 
-test('of several who are meant, those on whom it cannot be done are named and left out', async () => {
+test('selected targets for which the action is unavailable are listed and skipped', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions, view: viewOf(having(healthySnapshot(), stopped('etcd2'))) });
   screen.type('2  xrestart');
@@ -212,7 +212,7 @@ test('of several who are meant, those on whom it cannot be done are named and le
   expect(actions.asked).toContain('preview container.restart etcd1');
 });
 
-test('without UTF-8 actions are ASCII, and marks and outcomes still show', async () => {
+test('without UTF-8, actions render in ASCII and marks and results are still visible', async () => {
   const actions = fakeActions();
   actions.go(done());
   const screen = await openScreen({ env: { LANG: 'C' }, actions });
@@ -223,7 +223,7 @@ test('without UTF-8 actions are ASCII, and marks and outcomes still show', async
   expect(text).toMatch(/\*etcd1 /);
 });
 
-test('without colour nothing of a dialog is coloured, and it reads the same', async () => {
+test('with NO_COLOR, a dialog has no colours and the same text', async () => {
   const frame = async (env: Record<string, string>) => {
     const actions = fakeActions();
     actions.foresee(settingPreview);

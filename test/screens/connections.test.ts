@@ -36,7 +36,7 @@ const known: readonly Connection[] = [
   },
 ];
 
-/** Strings that are known once they were asked for. */
+/** A fake whose connection strings become available after `refresh`. */
 function fake(fails = false): Connections {
   let list: readonly Connection[] = [];
   return {
@@ -67,7 +67,7 @@ for (const [columns, rows] of [
   });
 }
 
-test('Enter and c copy the selected one with its password, which is said and not shown', async () => {
+test('Enter and c copy the selected string with its password and confirm it without showing the password', async () => {
   const screen = await openScreen({ connections: fake() });
   screen.type('o');
   await screen.until(/psql, libpq: writes/);
@@ -83,13 +83,13 @@ test('Enter and c copy the selected one with its password, which is said and not
   await screen.until((text) => !text.includes('Connection strings'));
 });
 
-test('with --read-only they are there too; why they cannot be told is said', async () => {
+test('connection strings also open with --read-only, and a loading error is shown', async () => {
   const screen = await openScreen({ connections: fake(true), readOnly: true });
   screen.type('o');
   expect(await screen.until(/no container engine answers/)).toMatch(/Connection strings/);
 });
 
-test('where there is nothing to connect to, that is said once it is known', async () => {
+test('an empty list shows a message once loading has finished', async () => {
   const looked = Promise.withResolvers<void>();
   const screen = await openScreen({ connections: { list: () => [], refresh: () => looked.promise } });
   screen.type('o');
@@ -98,7 +98,7 @@ test('where there is nothing to connect to, that is said once it is known', asyn
   await screen.until(/there is nothing here to connect to/);
 });
 
-test('without an engine’s means there is no such key', async () => {
+test('the key does nothing when no connection string provider is available', async () => {
   const screen = await openScreen();
   const before = screen.text();
   screen.type('oz');

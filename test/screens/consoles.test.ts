@@ -4,7 +4,7 @@ import type { ConsoleEnd, ConsoleKind, Consoles } from '../../source/systems/kit
 import { fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';
 
-/** Consoles that end when they are told to. */
+/** Fake consoles that run until the test calls `end`. */
 function fakeConsoles(refused: string | null = null) {
   const asked: string[] = [];
   let end = Promise.withResolvers<ConsoleEnd>();
@@ -34,7 +34,7 @@ function fakeConsoles(refused: string | null = null) {
   };
 }
 
-test('ten consoles, and after each the same frame, the same modes', async () => {
+test('the screen and the terminal modes are restored after each of ten consoles', async () => {
   const { consoles, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
   const before = screen.text();
@@ -50,10 +50,10 @@ test('ten consoles, and after each the same frame, the same modes', async () => 
   }
 });
 
-test('it opens at the selection of the pane: from the containers what leads the cluster, from a member its client', async () => {
+test('E opens a client on the cluster leader from the containers pane, and on the selected member from a system pane', async () => {
   const { consoles, asked, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
-  // Marks are for actions on several.
+  // Marks are ignored here; they apply only to actions on several targets.
   for (const keys of [' E', '3E', '4jE']) {
     screen.type(keys);
     await begun();
@@ -63,7 +63,7 @@ test('it opens at the selection of the pane: from the containers what leads the 
   expect(asked).toEqual(['cluster of etcd2', 'client of patroni1', 'client of redis2']);
 });
 
-test('what came of it is said until the next key', async () => {
+test("a console's exit message is shown until the next key press", async () => {
   const { consoles, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
   screen.type('e');
@@ -74,7 +74,7 @@ test('what came of it is said until the next key', async () => {
   await screen.until((text) => !text.includes('the container stopped'));
 });
 
-test('where there is none the screen stays, and why is said', async () => {
+test('if no console can be opened, the UI stays and shows the reason', async () => {
   const { consoles } = fakeConsoles('no console: etcd1 is stopped; S starts it');
   const screen = await openScreen({ actions: fakeActions(), consoles });
   screen.type('e');
@@ -82,7 +82,7 @@ test('where there is none the screen stays, and why is said', async () => {
   expect(screen.leftovers()).toContain('alternate screen');
 });
 
-test('who has moved on before it could be opened keeps the screen', async () => {
+test('a console does not open if the user has moved on before it was ready', async () => {
   const { consoles, asked } = fakeConsoles();
   const finding = Promise.withResolvers<void>();
   const slow: Consoles = { find: (...words) => finding.promise.then(() => consoles.find(...words)) };
@@ -97,7 +97,7 @@ test('who has moved on before it could be opened keeps the screen', async () => 
   expect(screen.leftovers()).toContain('alternate screen');
 });
 
-test('resized meanwhile, the screen is drawn at its new size', async () => {
+test('after a resize during a console, the screen is drawn at the new size', async () => {
   const { consoles, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
   screen.type('e');
@@ -109,7 +109,7 @@ test('resized meanwhile, the screen is drawn at its new size', async () => {
   expect(Math.max(...text.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80);
 });
 
-test('quit by a signal, the console is ended first and the terminal is as it was', async () => {
+test('quitting by signal ends the console first and restores the terminal', async () => {
   const { consoles, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
   screen.type('e');

@@ -8,7 +8,7 @@ import { openScreen } from './screen.ts';
 
 const minute = 60_000;
 
-/** Figures that move as on a stack with some load: a wave, a spike each ten minutes, for some time no answer at all. */
+/** A snapshot with metrics like those of a loaded stack: a wave, a spike every ten minutes and a period without answers. */
 function at(ms: number): Snapshot {
   const [second, age] = [Math.round(ms / 1_000), now - ms];
   const wave = (period: number, share: number) => 1 + share * Math.sin((second * 2 * Math.PI) / period);
@@ -42,7 +42,7 @@ function at(ms: number): Snapshot {
   return isSilent ? having(snapshot, silent('patroni2', 9_000)) : snapshot;
 }
 
-/** What has been seen for so long, polled each second, and before the last ten minutes each thirty seconds. */
+/** A view with `ms` of history, sampled every second for the last ten minutes and every 30 seconds before that. */
 function seenFor(ms: number): View & { readonly history: ReturnType<typeof createHistory> } {
   const history = createHistory(30_000);
   for (let age = ms; age > 0; age -= age > 10 * minute ? 30_000 : 1_000)
@@ -74,7 +74,7 @@ for (const [columns, rows] of sizes) {
   });
 }
 
-test('without UTF-8 graphs are bars in ASCII', async () => {
+test('without UTF-8, graphs are drawn as ASCII bars', async () => {
   const screen = await openScreen({ size: [80, 24], env: { LANG: 'C' }, view: tenMinutes });
   screen.type('3j\r');
   const text = await screen.until(/History/);
@@ -82,7 +82,7 @@ test('without UTF-8 graphs are bars in ASCII', async () => {
   await expect(`${text}\n`).toMatchFileSnapshot('detail-ascii-80x24.txt');
 });
 
-test('t goes from ten minutes to two hours, to a day, and round', async () => {
+test('t cycles the graph range through ten minutes, two hours and one day', async () => {
   const screen = await openScreen({ view: seenFor(125 * minute) });
   screen.type('3j\r');
   await screen.until(/History ── 10 minutes until 21:04/);
@@ -96,10 +96,10 @@ test('t goes from ten minutes to two hours, to a day, and round', async () => {
   await screen.until(/History ── 10 minutes/);
 });
 
-test('a filter keeps graphs by their names, and what was never read has none', async () => {
+test('graphs can be filtered by name, and a metric without samples has no graph', async () => {
   const screen = await openScreen({ view: tenMinutes });
   screen.type('3j\r');
-  // A leader is behind nobody.
+  // A leader has no replay lag.
   expect(await screen.until(/History/)).not.toMatch(/replay lag/);
   screen.type('/transactions\r');
   const filtered = await screen.until((text) => !text.includes('received'));
@@ -113,8 +113,8 @@ test('a filter keeps graphs by their names, and what was never read has none', a
   await screen.until(/replay lag/);
 });
 
-test('a figure is the same at its graph, in its list and in its pane', async () => {
-  // The graph ends with the last full five seconds.
+test('a metric has the same value in its graph, the detail list and its pane', async () => {
+  // The graph ends at the last complete five-second interval.
   const snapshot = at(now + 3_000);
   const screen = await openScreen({ view: { ...tenMinutes, snapshot, report: report(snapshot) } });
   const cpu = / ([\d.]+) *│/.exec(
@@ -130,7 +130,7 @@ test('a figure is the same at its graph, in its list and in its pane', async () 
   expect(detail).not.toMatch(/[a-z][A-Z]\w+ {2}/);
 });
 
-test('a graph is drawn anew each five seconds and not at every poll, and a held one not at all', async () => {
+test('a graph is redrawn every five seconds rather than on every poll, and never while the screen is paused', async () => {
   const screen = await openScreen({ view: tenMinutes });
   screen.type('3j\r');
   await screen.until(/History/);

@@ -22,7 +22,7 @@ const ailing = (check: string): DoctorFacts => {
   return found.facts;
 };
 
-/** A container paused, two passwords that everybody tries, rules left in the machine; one thing could not be read. */
+/** Facts with a paused container, two default passwords, leftover firewall rules and one item that could not be read. */
 const ill: DoctorFacts = {
   ...ailing('machine.address-rules'),
   containers: ailing('containers.paused').containers.map((each) =>
@@ -31,7 +31,7 @@ const ill: DoctorFacts = {
   unread: ['whether the containers are what the compose file says: Compose 2.20.2 made them and this is 2.26.1'],
 };
 
-/** Answers one examination after the other; the last answer again and again. */
+/** A doctor that returns the given results one after another and then repeats the last one. */
 function doctorOf(...answers: readonly (Diagnosis | Error | Promise<Diagnosis>)[]): {
   doctor: Doctor;
   asked: () => number;
@@ -93,7 +93,7 @@ for (const [columns, rows] of sizes) {
   }
 }
 
-test('findings of one check share why it matters; a filter keeps those that match; unread is told at the end', async () => {
+test('findings of one check share their explanation, can be filtered, and are followed by the items that were not checked', async () => {
   const screen = await openScreen({ size: [120, 60], doctor: doctorOf(examined(ill)).doctor });
   screen.type('D');
   const text = await screen.until(/4 findings/);
@@ -106,7 +106,7 @@ test('findings of one check share why it matters; a filter keeps those that matc
   expect(kept).not.toMatch(/it is paused/);
 });
 
-test('^R looks again, and what was found before stays in sight meanwhile', async () => {
+test('Ctrl+R reruns the doctor while the previous findings stay visible', async () => {
   const { doctor, asked } = doctorOf(examined(ill), never);
   const screen = await openScreen({ doctor });
   screen.type('D');
@@ -118,7 +118,7 @@ test('^R looks again, and what was found before stays in sight meanwhile', async
   expect(asked()).toBe(2);
 });
 
-test('an examination that fails says why, and the screen stays', async () => {
+test('a failed doctor run shows the error and keeps the UI open', async () => {
   const screen = await openScreen({
     doctor: doctorOf(new StackError('garbage', 'the engine answered with no list')).doctor,
   });
@@ -126,7 +126,7 @@ test('an examination that fails says why, and the screen stays', async () => {
   expect(await screen.until(/could not look/)).toMatch(/✖ the engine answered with no list/);
 });
 
-test('with --read-only there is a doctor too', async () => {
+test('the doctor is available with --read-only', async () => {
   const screen = await openScreen({ readOnly: true, doctor: doctorOf(examined(healthyMachine)).doctor });
   screen.type('D');
   expect(await screen.until(/no finding/)).toMatch(/read-only/);
@@ -134,12 +134,12 @@ test('with --read-only there is a doctor too', async () => {
 
 const stoppedView = (at: number) => viewOf(having(healthySnapshot({ at }), stopped('redis2')));
 
-test('the doctor looks by itself once the verdict has been bad for 4 s, once for that, and not again within 30 s', async () => {
+test('the doctor runs automatically once the verdict has been bad for 4 s, once per episode and at most every 30 s', async () => {
   const { doctor, asked } = doctorOf(examined(healthyMachine));
   const screen = await openScreen({ doctor });
   const showAt = async (seconds: number, ok = false) => {
     screen.show(ok ? viewOf(healthySnapshot({ at: now + 1_000 * seconds })) : stoppedView(now + 1_000 * seconds));
-    // An examination that was begun ends.
+    // Let a doctor run that has started finish.
     await new Promise((resolve) => setImmediate(resolve));
   };
   await showAt(1);
@@ -161,7 +161,7 @@ test('the doctor looks by itself once the verdict has been bad for 4 s, once for
   expect(asked()).toBe(3);
 });
 
-test('while a drill runs the doctor does not look by itself', async () => {
+test('the doctor does not run automatically during a drill', async () => {
   const { doctor, asked } = doctorOf(examined(healthyMachine));
   const drills = fakeDrills();
   drills.go(progress());
@@ -174,7 +174,7 @@ test('while a drill runs the doctor does not look by itself', async () => {
   expect(asked()).toBe(1);
 });
 
-test('under a reason of the verdict stands how to mend it: as the doctor found, else what everybody knows', async () => {
+test("each verdict reason shows a fix: the doctor's if it has one, otherwise a generic one", async () => {
   const { doctor } = doctorOf(examined(ill));
   const screen = await openScreen({
     doctor,

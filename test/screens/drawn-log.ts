@@ -11,7 +11,7 @@ import { viewOf } from './screen.ts';
 
 const layer = logOf(openedLog(initialState, null, null)) as LogLayer;
 
-/** A log drawn once, without a terminal. */
+/** Renders one frame of the log view without a terminal. */
 export function drawn(
   logs: Logs,
   changes: Partial<LogLayer> = {},

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { done, fakeDrills, leftover, notReady, plan, progress } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
 
-test('a drill is chosen, confirmed, watched, left, found again, read and dismissed', async () => {
+test('a drill can be chosen, confirmed, followed, left running, reopened and dismissed', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2\r');
@@ -34,7 +34,7 @@ test('a drill is chosen, confirmed, watched, left, found again, read and dismiss
   await screen.until(/1 Containers/);
 });
 
-test('in the dialog every printable character is text, and nothing but the name starts it', async () => {
+test("in the dialog, printable keys are text input and only the target's name starts the drill", async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   screen.type('!\rq!H/1 ?');
@@ -51,7 +51,7 @@ test('in the dialog every printable character is text, and nothing but the name 
   await screen.until(/writing before the fault/);
 });
 
-test('what a drill is missing is said as long as that is so; then the dialog asks', async () => {
+test('unmet preconditions are shown until they are met, and then the dialog asks for confirmation', async () => {
   const drills = fakeDrills({ plans: [plan({ missing: ['the stack is degraded, not ok', 'Sentinel is in TILT'] })] });
   const screen = await openScreen({ drills });
   screen.type('!\r');
@@ -64,7 +64,7 @@ test('what a drill is missing is said as long as that is so; then the dialog ask
   await screen.until(/Type patroni2 and press Enter/);
 });
 
-test('a pasted name, with the line end that came along, is the name', async () => {
+test('a pasted name with a trailing newline is accepted', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   screen.type('!\r');
@@ -76,7 +76,7 @@ test('a pasted name, with the line end that came along, is the name', async () =
   expect(drills.asked).toContain('start patroni-leader-kill on patroni2');
 });
 
-test('a role that moved starts nothing; the new name starts it on the new one', async () => {
+test('if the role moved to another member, the drill starts only after the new name is typed', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2');
@@ -92,7 +92,7 @@ test('a role that moved starts nothing; the new name starts it on the new one', 
   expect(drills.asked).toContain('start patroni-leader-kill on patroni3');
 });
 
-test('what has come to be missing before Enter starts nothing and is said', async () => {
+test('a precondition that fails just before Enter is shown, and the drill does not start', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2');
@@ -106,7 +106,7 @@ test('what has come to be missing before Enter starts nothing and is said', asyn
   expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
 });
 
-test('why a drill did not start is said where it was asked for', async () => {
+test('the dialog shows the error when a drill fails to start', async () => {
   const drills = fakeDrills();
   const refusing = {
     ...drills,
@@ -119,7 +119,7 @@ test('why a drill did not start is said where it was asked for', async () => {
   await screen.until(/> patroni2▏ ✖ another drill runs/);
 });
 
-test('the menu looks again when it is opened, moves, and is filtered', async () => {
+test('the drill menu refreshes when opened, and can be navigated and filtered', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   const before = drills.asked.length;
@@ -138,7 +138,7 @@ test('the menu looks again when it is opened, moves, and is filtered', async () 
   await screen.until(/Type redis1 and press Enter/);
 });
 
-test('a view scrolls where not all of it fits, and goes back to its beginning', async () => {
+test('a drill view that does not fit scrolls to the end and back to the top', async () => {
   const drills = fakeDrills();
   drills.go(done());
   const screen = await openScreen({ size: [60, 15], drills });
@@ -151,7 +151,7 @@ test('a view scrolls where not all of it fits, and goes back to its beginning', 
   await screen.until(/PASSED/);
 });
 
-test('H asks, heals what is left, and says what was done', async () => {
+test('H asks for confirmation, heals leftover faults and reports what it did', async () => {
   const drills = fakeDrills({ heals: ['patroni2 runs again (unpaused)'] });
   drills.leave([leftover]);
   const screen = await openScreen({ drills });
@@ -166,7 +166,7 @@ test('H asks, heals what is left, and says what was done', async () => {
   await screen.until((text) => !text.includes('Heal now'));
 });
 
-test('H while a drill runs ends it first', async () => {
+test('H stops a running drill before healing', async () => {
   const drills = fakeDrills();
   drills.go(progress());
   const screen = await openScreen({ drills });
@@ -180,7 +180,7 @@ test('H while a drill runs ends it first', async () => {
   expect(drills.asked.indexOf('heal')).toBeGreaterThan(drills.asked.indexOf('stop'));
 });
 
-test('without drills there is no such key: neither matched nor shown anywhere', async () => {
+test('in read-only mode, the drill keys do nothing and are not shown anywhere', async () => {
   const screen = await openScreen({ readOnly: true });
   expect(screen.text()).not.toMatch(/! break/);
   screen.type('!H?');
@@ -190,7 +190,7 @@ test('without drills there is no such key: neither matched nor shown anywhere', 
   await screen.until(/no command matches/);
 });
 
-test('with drills the same places show them', async () => {
+test('with drills enabled, their keys appear in the footer, the help and the command palette', async () => {
   const screen = await openScreen({ size: [120, 70], drills: fakeDrills() });
   expect(screen.text()).toMatch(/! break/);
   screen.type('?');
@@ -199,7 +199,7 @@ test('with drills the same places show them', async () => {
   await screen.until(/Break something ── 10 drills/);
 });
 
-test('q at the root asks while a drill runs; Esc goes back, q again heals and then quits', async () => {
+test('q asks for confirmation while a drill runs; Esc cancels, and a second q heals and then quits', async () => {
   const drills = fakeDrills();
   drills.go(progress());
   const screen = await openScreen({ drills });
@@ -209,7 +209,7 @@ test('q at the root asks while a drill runs; Esc goes back, q again heals and th
   await screen.until((text) => !text.includes('q again'));
   screen.type('qq');
   await screen.until(/▲ healing, at most 15 s; Ctrl\+C again leaves it to the dead-man/);
-  // Impatience with q is not an order to leave a fault behind.
+  // Pressing q yet again must not quit early and leave a fault in place.
   screen.type('q');
   drills.go(progress({ stage: 'healing', waitsFor: 'patroni2 to stream again' }));
   await screen.until(/drill patroni-leader-kill/);
@@ -219,7 +219,7 @@ test('q at the root asks while a drill runs; Esc goes back, q again heals and th
   expect(drills.asked.filter((what) => what === 'stop')).toHaveLength(1);
 });
 
-test('q quits at once when the drill is over', async () => {
+test('q quits immediately when the drill has finished', async () => {
   const drills = fakeDrills();
   drills.go(done());
   const screen = await openScreen({ drills });
@@ -228,7 +228,7 @@ test('q quits at once when the drill is over', async () => {
   expect(drills.asked).not.toContain('stop');
 });
 
-test('Ctrl+C heals first, at most 15 s', async () => {
+test('Ctrl+C heals for up to 15 s before quitting', async () => {
   const drills = fakeDrills();
   drills.go(progress());
   const screen = await openScreen({ drills });
@@ -245,7 +245,7 @@ test('Ctrl+C heals first, at most 15 s', async () => {
   expect(await screen.ended).toBe(0);
 });
 
-test('a second Ctrl+C ends at once', async () => {
+test('a second Ctrl+C quits immediately', async () => {
   const drills = fakeDrills();
   drills.go(progress());
   const screen = await openScreen({ drills });
@@ -270,7 +270,7 @@ for (const [signal, code] of [
   });
 }
 
-test('a terminal that is gone, in all the ways in which it says so, still heals', async () => {
+test('the drill is still healed when the terminal disappears (SIGHUP, end of stdin and EIO)', async () => {
   const drills = fakeDrills();
   drills.go(progress());
   const screen = await openScreen({ drills });
@@ -287,7 +287,7 @@ test('a terminal that is gone, in all the ways in which it says so, still heals'
   expect(await screen.ended).toBe(129);
 });
 
-test('there is a timer for drills only while one runs, and it draws four times a second at most', async () => {
+test('the drill timer exists only while a drill runs, and redraws at most four times a second', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   const idle = screen.timers();
@@ -315,7 +315,7 @@ test('there is a timer for drills only while one runs, and it draws four times a
   expect(screen.timers()).toBe(idle);
 });
 
-test('a drill that cannot be run is told apart in the list', async () => {
+test('a drill that cannot be run is marked in the list', async () => {
   const screen = await openScreen({ drills: fakeDrills({ plans: [plan(), notReady] }) });
   screen.type('!');
   const text = await screen.until(/Break something ── 2 drills/);

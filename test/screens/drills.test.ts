@@ -22,16 +22,16 @@ const sizes = [
 
 type Situation = {
   readonly name: string;
-  /** What runs, or has run, when the screen is opened. */
+  /** The drill that is running or has finished when the screen opens. */
   readonly running?: DrillProgress;
   readonly prepare?: (drills: FakeDrills) => void;
   readonly keys: string;
-  /** What happens next, once this shows. */
+  /** A further step to perform once the screen matches `shown`. */
   readonly next?: readonly [shown: RegExp, act: (screen: TestScreen, drills: FakeDrills) => void];
   readonly until: RegExp;
-  /** What can be read at every size. */
+  /** Patterns that must be visible at every terminal size. */
   readonly facts: readonly RegExp[];
-  /** Kept as a file, to be looked at. */
+  /** The name of the golden file to compare the screen with. */
   readonly golden?: string;
 };
 
@@ -263,7 +263,7 @@ for (const [columns, rows] of sizes) {
   }
 }
 
-test('without UTF-8 a drill is ASCII, and its writes are still told apart', async () => {
+test('without UTF-8, a drill renders in ASCII and write outcomes are still distinguishable', async () => {
   const drills = fakeDrills();
   drills.go(progress());
   const screen = await openScreen({ env: { LANG: 'C' }, drills });
@@ -274,7 +274,7 @@ test('without UTF-8 a drill is ASCII, and its writes are still told apart', asyn
   expect(text).toMatch(/# acknowledged {2}= only some {2}X failed {2}\? outcome unknown {2}\. none {2}\| the fault/);
 });
 
-test('without colour nothing of a drill is coloured, and the result reads the same', async () => {
+test('with NO_COLOR, a drill has no colours and its result has the same text', async () => {
   const frame = async (env: Record<string, string>) => {
     const drills = fakeDrills();
     drills.go(done());
@@ -288,7 +288,7 @@ test('without colour nothing of a drill is coloured, and the result reads the sa
   expect(plain.raw).not.toMatch(/\x1b\[[\d;]*3[0-7]m/);
 });
 
-test('no sentence of a report is coloured: yellow or green words cannot be read on every background', async () => {
+test('report text is never coloured, because yellow and green are unreadable on some backgrounds', async () => {
   const drills = fakeDrills();
   drills.go(done({ verdict: 'failed', why: 'lost.', systems: [lost] }));
   const screen = await openScreen({ drills });

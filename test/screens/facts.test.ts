@@ -35,7 +35,7 @@ for (const [columns, rows] of [
   });
 }
 
-test('at 60×15 every system has a line, and the focused pane its rows', async () => {
+test('at 60×15, every system gets one line and the focused pane shows its rows', async () => {
   const screen = await openScreen({ size: [60, 15] });
   for (const pattern of [
     /1 Containers/,
@@ -51,19 +51,19 @@ test('at 60×15 every system has a line, and the focused pane its rows', async (
   expect(text).toMatch(/patroni2 ★ +leader/);
 });
 
-test('below 60×15 it says what it needs, and comes back when it gets it', async () => {
+test('below 60×15, the required size is shown, and the UI returns after a resize', async () => {
   const screen = await openScreen({ size: [59, 14] });
   expect(screen.text()).toMatch(/needs 60×15\n.*is 59×14/);
   await screen.resize(80, 24);
   await screen.until(/1 Containers/);
 });
 
-test('an old answer is shown by its age, not by its figures', async () => {
+test('a stale reading shows its age instead of its metrics', async () => {
   const screen = await openScreen({ view: viewOf(having(healthySnapshot(), silent('etcd1', 2000))) });
   expect(screen.text()).toMatch(/etcd1 +follower +stale 2 s/);
 });
 
-test('a member that does not answer says for how long, and the others are not touched', async () => {
+test('an unresponsive member shows how long it has not answered, and other members are unaffected', async () => {
   const screen = await openScreen({ view: viewOf(having(healthySnapshot(), paused('patroni3', 4000))) });
   expect(screen.text()).toMatch(/patroni3 +\S+ +✖ no answer for 4 s/);
   expect(screen.text()).toMatch(/patroni2 ★ +leader +running +7/);
@@ -76,7 +76,7 @@ test('a missing member stays on the list', async () => {
   expect(screen.text()).toMatch(/▲ DEGRADED/);
 });
 
-test('ages go on while the store is silent', async () => {
+test('ages keep counting while the store publishes no updates', async () => {
   const screen = await openScreen({ view: viewOf(having(healthySnapshot(), silent('etcd1', 4000))) });
   expect(screen.text()).toMatch(/no answer for 4 s/);
   screen.pass(3000);
@@ -105,7 +105,7 @@ test('CJK and emoji names keep every border in its column', async () => {
   expect(screen.raw()).not.toMatch(/\u0007|\u001b\[31mred/);
 });
 
-test('300 containers: only rows that show are drawn, and what shows is what is sampled', async () => {
+test('with 300 containers, only the visible rows are drawn and sampled', async () => {
   const base = healthySnapshot();
   const idle = Array.from({ length: 300 }, (_, index) => ({
     ...container('x', null),
@@ -123,12 +123,12 @@ test('300 containers: only rows that show are drawn, and what shows is what is s
   expect(sampled?.has('paws-etcd1-1')).toBe(true);
 });
 
-test('a usual stack is sampled whole', async () => {
+test('a normal-sized stack has all its containers sampled', async () => {
   const screen = await openScreen();
   expect(screen.calls.sampled).toEqual([null]);
 });
 
-test('of containers that are no member those that ended well are hidden until asked for, and none that crashed', async () => {
+test('non-member containers that exited cleanly are hidden until a is pressed, but crashed ones are always shown', async () => {
   const base = healthySnapshot();
   const old = { ...container('x', null), name: 'old-job', service: null, state: 'exited' as const, exitCode: 0 };
   const crashed = { ...old, id: 'crashed', name: 'shop', exitCode: 1 };
@@ -142,7 +142,7 @@ test('of containers that are no member those that ended well are hidden until as
   await screen.until(/old-job +exited/);
 });
 
-test('who is selected stays so: when others come first, when it ends; when it goes, the next one is', async () => {
+test('the selection follows a container that moves or exits, and goes to a neighbouring row when it is removed', async () => {
   const screen = await openScreen({ actions: fakeActions() });
   const snapshot = healthySnapshot();
   const [first, ...others] = snapshot.containers;
@@ -160,7 +160,7 @@ test('who is selected stays so: when others come first, when it ends; when it go
   await screen.until(/Actions ── backend/);
 });
 
-test('containers without a name are listed by their ids, and each is itself', async () => {
+test('containers without a name are listed by ID and can be selected individually', async () => {
   const snapshot = healthySnapshot();
   const nameless = ['abcdef0123456789', '9876543210fedcba'].map((id) => ({
     ...container('x', null),
@@ -181,7 +181,7 @@ test('containers without a name are listed by their ids, and each is itself', as
 const order = (text: string) =>
   [...text.matchAll(/^[ │] ?(\w+) +(?:running|exited|missing|paused)/gm)].map(([, name]) => name);
 
-test('where not all containers fit, those in trouble come first; else, and where sorted, the order stays', async () => {
+test('when not all containers fit, unhealthy ones come first unless the user has chosen a sort order', async () => {
   const view = viewOf(having(healthySnapshot(), stopped('redis3'), containing('sentinel1', { health: 'unhealthy' })));
   const small = await openScreen({ size: [80, 24], view });
   expect(order(small.text()).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'etcd1']);
@@ -191,7 +191,7 @@ test('where not all containers fit, those in trouble come first; else, and where
   expect(order(large.text()).slice(0, 3)).toEqual(['etcd1', 'etcd2', 'etcd3']);
 });
 
-test('a filter finds what is read', async () => {
+test('a filter matches the displayed text of a row', async () => {
   const screen = await openScreen();
   screen.type('4/replica\r');
   expect(await screen.until((text) => !text.includes('redis1 ★'))).toMatch(/redis3 +replica/);
@@ -204,9 +204,9 @@ test('throughput has its own history in each pane', async () => {
   expect(screen.text()).toMatch(/redis1 ★ .*█{6} +120/);
 });
 
-test("a paused container's last figures never show as current ones", async () => {
+test("a paused container's last metrics are never shown as current", async () => {
   const snapshot = having(healthySnapshot(), paused('patroni3', 4000));
-  // As the monitor judges what was last read of a container that does not run.
+  // The monitor marks the last reading of a container that is not running as absent.
   const containers = snapshot.containers.map((row) =>
     row.state === 'paused' ? { ...row, usage: { ...row.usage, status: 'absent' as const } } : row,
   );
@@ -217,12 +217,12 @@ test("a paused container's last figures never show as current ones", async () =>
     .filter((line) => /^│ patroni3/.test(line));
   expect(rows).toHaveLength(1);
   expect(rows[0]).toMatch(/patroni3 +paused/);
-  // Memory, traffic and CPU as the container had them before.
+  // The container's memory, network and CPU values from before the pause.
   for (const figure of ['26M', '1.7k', '1.2k', '2.4']) expect(rows[0]).not.toContain(` ${figure} `);
   expect(screen.text()).toMatch(/│ patroni3 +\S+ +✖ (paused|no answer)/);
 });
 
-test('NO_COLOR: no colour is written, and every state still reads', async () => {
+test('with NO_COLOR, no colour codes are written and every state is still readable', async () => {
   const view = viewOf(having(healthySnapshot(), stopped('etcd1')));
   const plain = await openScreen({ env: { NO_COLOR: '1' }, view });
   expect(plain.text()).toMatch(/▲ DEGRADED/);
@@ -247,13 +247,13 @@ test('events show in the timeline, newest last, in local time', async () => {
   expect(screen.text()).not.toMatch(/event 3\b/);
 });
 
-test('a smaller profile has no panes for what it does not have', async () => {
+test('a smaller profile shows no panes for the systems that it lacks', async () => {
   const screen = await openScreen({ view: viewOf(healthySnapshot({ profile: 'minimal' })) });
   expect(screen.text()).toMatch(/4 Redis ── master redis1/);
   expect(screen.text()).not.toMatch(/sentinel/i);
 });
 
-test('nothing to watch: it says so, and every key still works', async () => {
+test('with no stack to monitor, the UI shows a hint and all keys still work', async () => {
   const none = { containers: [], etcd: null, patroni: null, redis: null, sentinel: null };
   const nothing = { ...healthySnapshot(), ...none, stack: '', profile: null };
   const screen = await openScreen({ view: viewOf(nothing) });
@@ -265,7 +265,7 @@ test('nothing to watch: it says so, and every key still works', async () => {
   await screen.until(/Everywhere/);
 });
 
-test('an engine that never answered', async () => {
+test('an engine that has never answered is shown with its connection error', async () => {
   const base = healthySnapshot();
   const problem = { kind: 'no-engine', message: 'nothing listens on the socket', cause: null, tookMs: null } as const;
   const engine = { ...base.engine, state: 'reconnecting', version: null, problem } as const;
@@ -275,7 +275,7 @@ test('an engine that never answered', async () => {
   expect(screen.text()).toMatch(/trying again: nothing listens/);
 });
 
-test('a terminal made smaller is drawn anew, whole', async () => {
+test('the screen is fully redrawn when the terminal shrinks', async () => {
   const screen = await openScreen();
   await screen.resize(80, 24);
   const text = await screen.until((shown) => shown.includes('1–8 of 13'));
@@ -283,7 +283,7 @@ test('a terminal made smaller is drawn anew, whole', async () => {
   expect(text).toMatch(/q quit$/);
 });
 
-test('the seconds go on when the store has fallen silent', async () => {
+test('the clock keeps ticking when the store stops publishing', async () => {
   const screen = await openScreen();
   screen.pass(1400);
   await screen.until(/21:04:12/);

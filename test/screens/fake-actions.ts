@@ -175,7 +175,7 @@ export const planPreview = preview({
   choices: [{ id: 'go', label: 'change to minimal' }],
 });
 
-/** An action that runs; it began `sinceMs` ago. */
+/** Returns the progress of a running action that started `sinceMs` ago. */
 export const progress = (change: Partial<ActionProgress> = {}, sinceMs = 12_300): ActionProgress => {
   const startedAt = now - sinceMs;
   return {
@@ -210,18 +210,18 @@ export const done = (change: Partial<ActionProgress> = {}): ActionProgress =>
   });
 
 export type FakeActions = Actions & {
-  /** What was asked, in order: `refresh`, `preview container.restart patroni2`, `start container.restart patroni2: go`. */
+  /** The calls received so far: `refresh`, `preview container.restart patroni2`, `start container.restart patroni2: go`. */
   readonly asked: readonly string[];
   go(progress: ActionProgress | null): void;
-  /** What the next previews say; a promise is waited for. */
+  /** Sets the result of later previews. A promise is awaited. */
   foresee(next: Preview | Promise<Preview>): void;
-  /** What the next start throws. */
+  /** Makes later calls to `start` throw this error. */
   refuse(error: Error): void;
-  /** Lets a `stop` that was asked for finish. */
+  /** Lets a pending `stop` call resolve. */
   stopped(): void;
 };
 
-/** Actions that do as they are told by the test. */
+/** Creates a fake actions service that the test controls. */
 export function fakeActions(): FakeActions {
   const asked: string[] = [];
   const listeners = new Set<() => void>();

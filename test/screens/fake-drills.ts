@@ -115,7 +115,7 @@ export const cascade = plan({
   confirm: 'cascade',
 });
 
-/** Many more, so that the list has to be scrolled. */
+/** Extra drills, so that the list needs scrolling. */
 const others: readonly DrillPlan[] = ['stop', 'pause', 'restart', 'crash', 'isolate'].map((kind) =>
   plan({
     drill: { ...leaderKill, id: `patroni-leader-${kind}`, label: `${kind} leader` },
@@ -123,13 +123,13 @@ const others: readonly DrillPlan[] = ['stop', 'pause', 'restart', 'crash', 'isol
   }),
 );
 
-/** A lane from letters, one a slice: a acked, f failed, i indeterminate, b both acked and failed, space nothing. */
+/** Builds a lane from one letter per time slice: a acked, f failed, i indeterminate, b acked and failed, space none. */
 export function lane(letters: string, beforeInjection = 8): Lane {
   const of = (wanted: string) => [...letters].map((letter) => (wanted.includes(letter) ? 5 : 0));
   return { sliceMs: 250, fromMs: -250 * beforeInjection, acked: of('ab'), failed: of('fb'), indeterminate: of('i') };
 }
 
-/** A drill that is under way; the fault was `sinceMs` ago. */
+/** Returns the progress of a running drill whose fault was injected `sinceMs` ago. */
 export function progress(change: Partial<DrillProgress> = {}, sinceMs: number | null = 12_300): DrillProgress {
   return {
     plan: plan(),
@@ -212,7 +212,7 @@ export function report(change: Partial<DrillReport> = {}): DrillReport {
   };
 }
 
-/** A drill that is over, with what came of it. */
+/** Returns the progress of a finished drill, including its report. */
 export const done = (change: Partial<DrillReport> = {}, more: Partial<DrillProgress> = {}): DrillProgress =>
   progress(
     {
@@ -238,18 +238,18 @@ export const leftover: JournalEntry = {
 };
 
 export type FakeDrills = Drills & {
-  /** What was asked, in order: `refresh`, `start patroni-leader-kill on patroni2`, `stop`, `heal`, `dismiss`. */
+  /** The calls received so far: `refresh`, `start patroni-leader-kill on patroni2`, `stop`, `heal`, `dismiss`. */
   readonly asked: readonly string[];
-  /** What plans are from now on. */
+  /** Sets the plans that are returned from now on. */
   offer(plans: readonly DrillPlan[]): void;
   go(progress: DrillProgress | null): void;
   leave(journal: readonly JournalEntry[]): void;
-  /** Lets a `stop` that was asked for finish. */
+  /** Lets a pending `stop` call resolve. */
   stopped(): void;
   readonly listeners: () => number;
 };
 
-/** Drills that do as they are told by the test. */
+/** Creates a fake drills service that the test controls. */
 export function fakeDrills(options: { plans?: readonly DrillPlan[]; heals?: readonly string[] } = {}): FakeDrills {
   let plans = options.plans ?? [plan(), ...others, notReady, redisKill, quorumLoss, cascade];
   let journal: readonly JournalEntry[] = [];

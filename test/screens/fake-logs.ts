@@ -7,7 +7,7 @@ export const stackServices = [
   ...['sentinel1', 'sentinel2', 'sentinel3', 'backend'],
 ];
 
-/** A line for a fake: how long before `now` in ms, whose (null: a marker), its text, and what is not usual about it. */
+/** A fake log line. `ago` is its age in ms relative to `now`, and a null `service` makes it a marker. */
 export type FakeLine = {
   readonly ago: number;
   readonly service: string | null;
@@ -19,7 +19,7 @@ export type FakeLine = {
 
 export type FakeLogs = Logs & {
   put(lines: readonly FakeLine[]): void;
-  /** What is chosen, newest last. */
+  /** The service selections passed to `choose`, newest last. */
   readonly chosen: (readonly string[] | null)[];
 };
 
@@ -28,11 +28,11 @@ export type FakeLogsOptions = {
   readonly states?: Readonly<Record<string, SourceState['state']>>;
   readonly trouble?: string | null;
   readonly bounds?: Bounds;
-  /** Marks of shown texts are not known yet. */
+  /** Simulates a slow search, whose match positions are not known yet. */
   readonly slow?: boolean;
 };
 
-/** Logs with a real buffer, fed by hand, and a search that answers at once. */
+/** Creates fake logs with a real buffer that the test fills, and a synchronous search. */
 export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptions = {}): FakeLogs {
   const services = options.services ?? stackServices;
   const buffer = createBuffer(options.bounds ?? { lines: 100_000, bytes: 64_000_000 });
@@ -155,7 +155,7 @@ const redis = (service: string, ago: number, text: string): FakeLine => ({
   text: `7:${service.startsWith('sentinel') ? 'X' : 'M'} 15 Jan 2026 ${new Date(now - ago).toISOString().slice(11, 23)} ${text}`,
 });
 
-/** A Patroni leader was killed and replaced, beside what goes on all the time. */
+/** The log of a Patroni leader being killed and replaced, mixed with routine lines. */
 export const failover: readonly FakeLine[] = [
   { ago: 41_020, service: 'backend', text: 'backend: listening on 8080' },
   { ago: 41_010, service: 'backend', text: 'redis: using 172.28.3.1:6379' },
@@ -237,7 +237,7 @@ export const failover: readonly FakeLine[] = [
   patroni('patroni3', 940, 'INFO: no action. I am (patroni3), a secondary, and following a leader (patroni1)'),
 ];
 
-/** What no terminal should be given as it is. */
+/** Lines that must be sanitized or measured with care before they are sent to a terminal. */
 export const nasty: readonly FakeLine[] = [
   {
     ago: 900,

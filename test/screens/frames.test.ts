@@ -52,24 +52,24 @@ for (const [columns, rows] of sizes) {
   });
 }
 
-test('the engine lost', async () => {
+test('shows that the engine connection is lost and how old the data is', async () => {
   const lost = having(healthySnapshot(), engineLost(8000), silent('redis2', 6000));
   const screen = await openScreen({ view: viewOf(lost) });
   expect(screen.text()).toMatch(/engine lost 8 s ago, reconnecting/);
   expect(screen.text()).toMatch(/backend +running +as of 8 s ago +│/);
   expect(screen.text()).toMatch(/redis2 .*6 s/);
-  // Members still answer through their published ports: greyed like the rest, but not hidden.
+  // Members still respond on their published ports, so their values are dimmed like the rest but not hidden.
   expect(screen.text()).toMatch(/etcd2 ★ +leader .*18 204/);
   expect(screen.raw()).toMatch(/\u001b\[2metcd2 ★[^\u001b]* 18 204/);
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('engine-lost-120x40.txt');
 });
 
-test('before there is any data, the frame has its final form', async () => {
+test('the frame has its final layout before any data arrives', async () => {
   const screen = await openScreen({ view: null });
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('nothing-yet-120x40.txt');
 });
 
-test('without UTF-8 every character is ASCII', async () => {
+test('draws only ASCII characters when UTF-8 is unavailable', async () => {
   const screen = await openScreen({ env: { LANG: 'C' }, view: viewOf(healthySnapshot(), events) });
   expect(screen.text()).not.toMatch(/[^\x20-\x7e\n]/);
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('ascii-120x40.txt');

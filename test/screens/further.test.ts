@@ -8,8 +8,8 @@ import { having, healthySnapshot, silent } from '../helpers/snapshots.ts';
 import { unseen } from '../systems/find/unseen.ts';
 
 /**
- * Two systems that no other file knows: the list is all they are in. Other test files of this process have modules of their own,
- * with the list as it is.
+ * Registers two invented systems that appear nowhere but in the system list. Other test files in this process have
+ * their own module instances and see the real list.
  */
 const list = '../../source/systems/systems.ts';
 let openScreen: typeof import('./screen.ts').openScreen;
@@ -19,7 +19,7 @@ beforeAll(async () => {
   vi.resetModules();
   vi.doMock(list, async (original) => {
     const listed = await original<typeof import('../../source/systems/systems.ts')>();
-    // Those that it has already would take the first keys.
+    // Remove the real optional systems, which would otherwise take the first pane keys.
     Reflect.deleteProperty(listed.systems, 'haproxy');
     Reflect.deleteProperty(listed.systems, 'pgbouncer');
     Object.assign(listed.systems, { gate: further('gate', 'Gate', 5), pool: further('pool', 'Pool', 3) });
@@ -70,7 +70,7 @@ function further(name: string, title: string, usualLines: number): System {
   };
 }
 
-/** A stack with so many of each. */
+/** Returns the view of a stack with the given number of members of each extra system. */
 function withFurther(amounts: { readonly gate?: number; readonly pool?: number }, base = healthySnapshot()) {
   const [model] = base.etcd ?? [];
   const named = (name: string, amount: number) =>
@@ -88,7 +88,7 @@ test.each([
   [120, 40],
   [80, 24],
   [60, 15],
-])('two more systems at %i×%i', async (columns, rows) => {
+])('draws two extra systems at %i×%i', async (columns, rows) => {
   const screen = await openScreen({ size: [columns, rows], view: withFurther({ gate: 4, pool: 2 }) });
   await expect(`${screen.text()}\n`).toMatchFileSnapshot(`further-${columns}x${rows}.txt`);
 });
@@ -96,13 +96,13 @@ test.each([
 test.each([
   [80, 24],
   [60, 15],
-])('one of them in focus at %i×%i has its place', async (columns, rows) => {
+])('a focused extra system is expanded at %i×%i', async (columns, rows) => {
   const screen = await openScreen({ size: [columns, rows], view: withFurther({ gate: 4, pool: 2 }) });
   screen.type('6');
   await expect(`${await screen.until(/gate4/)}\n`).toMatchFileSnapshot(`further-focused-${columns}x${rows}.txt`);
 });
 
-test('its key and its pane are there only where the stack has such a system', async () => {
+test('an extra system has a key and a pane only if the stack contains it', async () => {
   const screen = await openScreen({ view: viewOf() });
   expect(screen.text()).not.toMatch(/Gate|Pool/);
   screen.type('46\r');
@@ -114,7 +114,7 @@ test('its key and its pane are there only where the stack has such a system', as
   expect(keysText()).not.toMatch(/Gate/);
 });
 
-test('a member of it opens, with what others say of it; the header tells when it is down', async () => {
+test('a member of an extra system shows peer reports in its details, and the header shows when the system is down', async () => {
   const screen = await openScreen({ view: withFurther({ pool: 2 }) });
   expect(screen.text().split('\n')[0]).not.toMatch(/pool/);
   screen.type('7j\r');

@@ -7,7 +7,7 @@ import { openScreen, viewOf } from './screen.ts';
 
 const at = (snapshot: Snapshot, laterMs: number): Snapshot => ({ ...snapshot, at: snapshot.at + laterMs });
 
-test('a filter keeps what matches, in any case; Esc leaves typing, once more clears', async () => {
+test('a filter matches case-insensitively; Esc stops typing and a second Esc clears it', async () => {
   const screen = await openScreen();
   screen.type('/ETCD');
   const text = await screen.until(/filter ETCD/);
@@ -27,7 +27,7 @@ test('a filter may be a regular expression', async () => {
   expect(text).toMatch(/│ redis1 +running/);
 });
 
-test('a bad regular expression says so and breaks nothing', async () => {
+test('an invalid regular expression shows an error and can be corrected', async () => {
   const screen = await openScreen();
   screen.type('/etcd(');
   await screen.until(/not a regular expression/);
@@ -35,13 +35,13 @@ test('a bad regular expression says so and breaks nothing', async () => {
   await screen.until((shown) => !/not a regular expression/.test(shown) && /filter etcd\b/.test(shown));
 });
 
-test('letters typed into a filter are text, q included', async () => {
+test('command keys such as q are plain text while a filter is being typed', async () => {
   const screen = await openScreen();
   screen.type('/q?:1');
   await screen.until(/filter q\?:1/);
 });
 
-test('pasted text is text where text is typed, and nothing elsewhere', async () => {
+test('pasted text is inserted into a text input and ignored elsewhere', async () => {
   const screen = await openScreen();
   screen.type('\x1b[200~q\x1b[201~?');
   await screen.until(/Next pane/);
@@ -50,7 +50,7 @@ test('pasted text is text where text is typed, and nothing elsewhere', async () 
   expect(text).toMatch(/Quit from anywhere/);
 });
 
-test('a held screen stays while the world goes on, says how old it is, and catches up when released', async () => {
+test('a held screen stays frozen, shows its age, and catches up when released', async () => {
   const screen = await openScreen();
   screen.type('p');
   await screen.until(/HELD/);
@@ -64,7 +64,7 @@ test('a held screen stays while the world goes on, says how old it is, and catch
   expect(text).not.toMatch(/HELD/);
 });
 
-test('sorting by a column, and the same one again the other way round', async () => {
+test('sorting by the same column twice reverses the order', async () => {
   const screen = await openScreen();
   const order = (text: string) => [...text.matchAll(/│ (\w+?) +running/g)].map((match) => match[1]);
   screen.type('s');
@@ -75,7 +75,7 @@ test('sorting by a column, and the same one again the other way round', async ()
   await screen.until((text) => text.includes('↓NAME') && order(text)[0] === 'sentinel3');
 });
 
-test('the palette finds a command by some of its letters and does it', async () => {
+test('the palette finds a command by fuzzy search and runs it', async () => {
   const screen = await openScreen();
   screen.type(':');
   await screen.until(/: ▏/);
@@ -85,7 +85,7 @@ test('the palette finds a command by some of its letters and does it', async () 
   await screen.until(/Now: no reason for concern/);
 });
 
-test('help lists the keys, and searches them', async () => {
+test('help lists the keys and can be searched', async () => {
   const screen = await openScreen();
   screen.type('?');
   await screen.until(/Everywhere/);
@@ -94,7 +94,7 @@ test('help lists the keys, and searches them', async () => {
   expect(text).toMatch(/p +Hold what is shown/);
 });
 
-test('help over a log begins with the keys of logs', async () => {
+test('help opened from a log lists the log keys first', async () => {
   const screen = await openScreen({ logs: fakeLogs() });
   screen.type('?');
   expect(await screen.until(/Everywhere/)).toMatch(/Keys ─.*\n.*Everywhere/);
@@ -104,7 +104,7 @@ test('help over a log begins with the keys of logs', async () => {
   expect(await screen.until(/In logs/)).toMatch(/Keys ─.*\n.*In logs/);
 });
 
-test('the detail of a member has its claims, what others say of it, and its container', async () => {
+test('the details of a member show its status, peer reports and container', async () => {
   const screen = await openScreen({ size: [120, 200] });
   screen.type('3j\r');
   const text = await screen.until(/What others say of it/);
@@ -121,13 +121,13 @@ test('the detail of a member has its claims, what others say of it, and its cont
   }
 });
 
-test("the detail of a Redis has the Sentinels' opinion of it", async () => {
+test('the details of a Redis member show what the Sentinels report about it', async () => {
   const screen = await openScreen({ size: [120, 100] });
   screen.type('4\r');
   expect(await screen.until(/What others say of it/)).toMatch(/sentinel2 +master of paws-redis-master/);
 });
 
-test('a full-screen pane has the whole screen', async () => {
+test('a zoomed pane fills the whole screen', async () => {
   const screen = await openScreen();
   screen.type('2z');
   const text = await screen.until((shown) => !shown.includes('1 Containers'));
@@ -136,14 +136,14 @@ test('a full-screen pane has the whole screen', async () => {
   await screen.until(/1 Containers/);
 });
 
-test('^R asks everybody', async () => {
+test('^R polls all members', async () => {
   const screen = await openScreen();
   screen.type('\x12?');
   await screen.until(/Everywhere/);
   expect(screen.calls.refresh).toBe(1);
 });
 
-test('all reasons are on the events screen', async () => {
+test('the events screen lists all verdict reasons', async () => {
   const screen = await openScreen({ view: viewOf(having(healthySnapshot(), stopped('redis3'), stopped('etcd1'))) });
   expect(screen.text()).toMatch(/\+\d more \(v\)/);
   screen.type('v');
@@ -152,7 +152,7 @@ test('all reasons are on the events screen', async () => {
   expect(text).toMatch(/▲ .*etcd1/);
 });
 
-test('of all events the selected one is in full, and stays in sight', async () => {
+test('the events screen expands the selected event and keeps it visible', async () => {
   const long = (id: number) => eventOf({ id, text: `event ${id} ${'and so on '.repeat(12)}to the end of ${id}` });
   const events = Array.from({ length: 30 }, (_, index) => long(index + 1));
   const screen = await openScreen({ size: [60, 15], view: viewOf(healthySnapshot(), events) });
@@ -164,7 +164,7 @@ test('of all events the selected one is in full, and stays in sight', async () =
   expect(await screen.until(/to the end of 25/)).toMatch(/event 24 and so on .*…/);
 });
 
-test('a change of the store is on screen without any wait of ours', async () => {
+test('a store update is drawn without waiting for a timer', async () => {
   const screen = await openScreen();
   screen.show(viewOf(at(having(healthySnapshot(), stopped('redis3', 137, 0)), 10)));
   await screen.until(/redis3 +exited 137/);
@@ -176,7 +176,7 @@ test('t opens the graphs of the selected row', async () => {
   await screen.until(/etcd1 ── etcd.*\n.*History ── 10 minutes/);
 });
 
-test('with --read-only a key that would change the stack says so, and Esc takes that away', async () => {
+test('with --read-only, a key that would change the stack shows a message that Esc dismisses', async () => {
   const screen = await openScreen({ readOnly: true });
   for (const key of ['!', 'x', 'P', 'r']) {
     screen.type(key);
@@ -186,14 +186,14 @@ test('with --read-only a key that would change the stack says so, and Esc takes 
   }
 });
 
-test('the palette cuts what a command does, and never its key', async () => {
+test("the palette truncates a command's description but never its key", async () => {
   const screen = await openScreen({ size: [80, 24] });
   screen.type(':open');
   const text = await screen.until(/^ +open .*… Enter$/m);
   expect(text).toMatch(/^ +full screen .* z \+ _$/m);
 });
 
-test('read-only is said', async () => {
+test('the screen indicates read-only mode', async () => {
   const screen = await openScreen({ readOnly: true });
   expect(screen.text()).toMatch(/read-only/);
 });

@@ -4,7 +4,7 @@ import { textOf } from './drawn-log.ts';
 import { type FakeLogs, failover, fakeLogs, stackServices } from './fake-logs.ts';
 import { openScreen } from './screen.ts';
 
-/** A marker is shown whatever is chosen. */
+/** Excludes markers, which are shown regardless of the selected services. */
 const ofServices = failover.filter(({ service }) => service !== null);
 
 test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
@@ -66,14 +66,14 @@ test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
   expect(textOf(logs, changes)).toMatch(expected);
 });
 
-test('what does not run is waited for in so many words only where nothing else is shown', () => {
+test('shows "waiting for" only if all selected services are stopped', () => {
   const logs = fakeLogs(failover, { states: { redis3: 'waiting', etcd1: 'waiting' } });
   expect(textOf(logs, { services: ['redis3'] })).toMatch(/\n waiting for redis3 /);
   expect(textOf(logs, { services: ['redis3', 'etcd1'] })).toMatch(/\n waiting for etcd1 and redis3 /);
   for (const services of [null, ['redis3', 'redis2']]) expect(textOf(logs, { services })).not.toMatch(/waiting/);
 });
 
-test('a service of which one container runs is not waited for', () => {
+test('does not wait for a service that has one running container', () => {
   const { following, ...logs } = fakeLogs(failover);
   const source = { index: 99, container: 'paws-redis3-2', service: 'redis3' };
   const sources = [...following.sources, { source, state: 'waiting' as const }];
@@ -81,7 +81,7 @@ test('a service of which one container runs is not waited for', () => {
   expect(textOf(scaled, { services: ['redis3'] })).not.toMatch(/waiting|not run/);
 });
 
-test('a search has found so many so far until it has seen all that was kept', () => {
+test('the hit count is marked "so far" until the search has covered the whole buffer', () => {
   const { finder, ...logs } = fakeLogs(failover);
   const searching = (caughtUp: boolean) => {
     const state = { pattern: 'lock', hits: 3, tested: 20, total: 58, caughtUp, trouble: null };
@@ -91,7 +91,7 @@ test('a search has found so many so far until it has seen all that was kept', ()
   expect(searching(true)).toMatch(/\/lock 3 hits +\n/);
 });
 
-test('of a search longer than the terminal its end is in sight while it is typed, and then what it has found', async () => {
+test('a pattern wider than the terminal shows its end while it is typed, and then its hit count', async () => {
   const screen = await openScreen({ size: [60, 15], logs: fakeLogs(failover) });
   screen.type(`l/${'long '.repeat(14)}end`);
   expect(await screen.until(/end▏/)).toMatch(/\n \/….*long end▏ 0 hits *\n?$/);
@@ -99,13 +99,13 @@ test('of a search longer than the terminal its end is in sight while it is typed
   expect(await screen.until(/f follow/)).toMatch(/\/long long .*… 0 hits/);
 });
 
-test('a line that writes over itself shows its last state, and raw all that was written', () => {
+test('a line with carriage returns shows its final state, or all of its text in raw mode', () => {
   const logs = fakeLogs([{ ago: 0, service: 'backend', text: '  0% building\r 50% building\r100% building' }]);
   expect(textOf(logs)).toMatch(/backend +100% building +\n/);
   expect(textOf(logs, {}, { raw: true })).toMatch(/ 0% building␍ 50% building␍100% building/);
 });
 
-test('a match that does not show is told where it is', () => {
+test('the status line explains where a hidden match is', () => {
   const told = (text: string, filter: string, changes: Partial<LogLayer> = {}, looks = {}) => {
     const logs = fakeLogs([{ ago: 0, service: 'backend', text }]);
     const cursor = logs.buffer.idOf(logs.buffer.slotAt(0));
@@ -126,21 +126,21 @@ test('a match that does not show is told where it is', () => {
   expect(told(`needle ${long.slice(0, -6)}`, 'needle', { shift: 32 })).toBe('the match is further left: ←');
 });
 
-test('a note tells whose it is, a marker is nobody’s', () => {
+test('a note shows its service and a marker shows none', () => {
   const text = textOf(fakeLogs(failover));
   expect(text).toMatch(/21:04:07\.700 patroni2 {2}── restarted ─+ *\n/);
   expect(text).toMatch(/21:04:09\.200 ── marker 21:04:09 ─+ *\n/);
   expect(textOf(fakeLogs(failover), { services: ['patroni2'] })).toMatch(/21:04:07\.700 ── restarted ─+ *\n/);
 });
 
-test('what PostgreSQL and Redis put before every line shows only raw', () => {
+test('the PostgreSQL and Redis line prefixes are shown only in raw mode', () => {
   const line = (raw: boolean) => textOf(fakeLogs(failover), { services: ['redis1', 'patroni1'] }, { raw }, [200, 50]);
   expect(line(false)).not.toMatch(/pid=|role=/);
   expect(line(true)).toMatch(/7:M 15 Jan 2026 .* Connection with replica/);
   expect(line(true)).toMatch(/UTC \[812\] .*duplicate key/);
 });
 
-test('a wrapped line goes on without the blanks at which it was broken', () => {
+test('a wrapped line drops the spaces at each break', () => {
   const words = Array.from({ length: 40 }, (_, index) => `word${index}`).join('  ');
   const text = textOf(fakeLogs([{ ago: 0, service: 'backend', text: words }]), {}, { wrap: true });
   const rows = text.split('\n').filter((row) => /word\d/.test(row));
@@ -150,7 +150,7 @@ test('a wrapped line goes on without the blanks at which it was broken', () => {
   expect(rows.flatMap((row) => row.match(/word\d+/g) ?? []).join('  ')).toBe(words);
 });
 
-test('the menu of services tells how each one’s stream is, as far as it is known', async () => {
+test('the services menu shows the stream state of each service, if it is known', async () => {
   const screen = await openScreen({
     size: [80, 24],
     logs: fakeLogs(failover, { states: { etcd2: 'waiting', etcd3: 'waiting' } }),
@@ -166,7 +166,7 @@ test('the menu of services tells how each one’s stream is, as far as it is kno
   expect(text).toMatch(/\[ \] etcd3 *\n/);
 });
 
-test('what fell out is counted', () => {
+test('shows how many lines were evicted from the buffer', () => {
   const lines = Array.from({ length: 50 }, (_, index) => ({
     ago: 50 - index,
     service: 'redis1',

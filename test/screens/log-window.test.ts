@@ -27,7 +27,7 @@ const filters = fc.record({
   context: fc.option(fc.integer({ min: 0, max: 3 })),
 });
 
-/** A buffer of lines 10 ms apart, which forgets all but the newest 20. */
+/** Builds a buffer of lines 10 ms apart that keeps only the newest 20. */
 function filled(lines: readonly Given[]): LogBuffer {
   const buffer = createBuffer({ lines: 20, bytes: 1_000_000 });
   for (const [index, { source, level, hit, note, height }] of lines.entries()) {
@@ -56,7 +56,7 @@ const filterOf = (buffer: LogBuffer, { sources, levels: wanted, search, context 
   context,
 });
 
-/** Positions that show, found the simple way: by looking at all of them. */
+/** Reference implementation: finds the shown positions by testing every line. */
 function naive(buffer: LogBuffer, { sources, levels: wanted, search, context }: Filters): readonly number[] {
   const slots = Array.from({ length: buffer.size }, (_, position) => buffer.slotAt(position));
   const passing = slots.flatMap((slot, position) => {
@@ -83,7 +83,7 @@ const run = (check: (buffer: LogBuffer, wanted: Filters, start: number) => void)
 const idAt = (buffer: LogBuffer, position: number | undefined): LineId | null =>
   position === undefined ? null : buffer.idOf(buffer.slotAt(position));
 
-test('a walk meets what a look at all lines finds, from anywhere in both directions', () => {
+test('a walk from any position in either direction agrees with the reference implementation', () => {
   run((buffer, wanted, start) => {
     const all = naive(buffer, wanted);
     const { walk } = logWindow(buffer, filterOf(buffer, wanted));
@@ -99,7 +99,7 @@ test('a walk meets what a look at all lines finds, from anywhere in both directi
   });
 });
 
-test('steps, ends, hits and moments are those of the lines that show', () => {
+test('stepping, first, last, search hits and time lookups use only the lines that pass the filter', () => {
   run((buffer, wanted, start) => {
     const all = naive(buffer, wanted);
     const { shown } = logWindow(buffer, filterOf(buffer, wanted));
@@ -116,7 +116,7 @@ test('steps, ends, hits and moments are those of the lines that show', () => {
     );
     if (start >= buffer.size) return;
     const here = idAt(buffer, start) ?? { slot: 0, seq: 0 };
-    // From a line that does not show, the next one that does stands for it.
+    // A line that is filtered out is replaced by the next shown line.
     const standing = all.findIndex((position) => position >= start);
     const index = standing < 0 ? all.length - 1 : standing;
     for (const by of [-2, -1, 0, 1, 2]) expect(shown.step(here, by)).toEqual(at(index + by));
@@ -141,7 +141,7 @@ test('steps, ends, hits and moments are those of the lines that show', () => {
   });
 });
 
-test('the oldest that is kept takes over from a line that has fallen out', () => {
+test('an evicted line is replaced by the oldest buffered line', () => {
   const line = { source: 0, level: null, hit: true, note: false, height: 1 };
   const buffer = filled([line]);
   const fallen = buffer.idOf(buffer.slotAt(0));
@@ -159,7 +159,7 @@ test('the oldest that is kept takes over from a line that has fallen out', () =>
   expect(window.shown.ms(fallen)).toBeNull();
 });
 
-test('a page is full of lines that follow each other, with the cursor on it, or the newest at its end', () => {
+test('a page is filled with consecutive lines and contains the cursor, or ends with the newest line', () => {
   const places = fc.record({ cursor: fc.option(fc.nat({ max: 19 })), top: fc.option(fc.nat({ max: 19 })) });
   fc.assert(
     fc.property(
@@ -183,7 +183,7 @@ test('a page is full of lines that follow each other, with the cursor on it, or 
         const height = (slots: readonly number[]) => slots.reduce((sum, slot) => sum + heightOf(slot), 0);
         const used = height(page.slots) - page.above;
         expect(page.above).toBeLessThan(heightOf(page.slots[0] ?? -1) || 1);
-        // Full, but for where there is no more; nothing that is not seen but at its end.
+        // The page is full unless there are too few lines, and only its last line may overflow.
         const whole = height(all.map((position) => buffer.slotAt(position)));
         expect(used).toBeGreaterThanOrEqual(Math.min(rows, whole));
         expect(height(page.slots.slice(0, -1)) - page.above).toBeLessThan(Math.max(1, rows));
@@ -203,7 +203,7 @@ test('a page is full of lines that follow each other, with the cursor on it, or 
   );
 });
 
-test('what is on screen stays where it is while the cursor moves on it', () => {
+test('the page does not scroll while the cursor moves within it', () => {
   const buffer = filled(
     Array.from({ length: 20 }, () => ({ source: 0, level: null, hit: false, note: false, height: 1 })),
   );
@@ -216,7 +216,7 @@ test('what is on screen stays where it is while the cursor moves on it', () => {
   expect(firstOf(8, 12)).toBe(8);
   expect(firstOf(8, 13)).toBe(9);
   expect(firstOf(8, 7)).toBe(7);
-  // Far away, it is put in the middle.
+  // A distant cursor is centred.
   expect(firstOf(0, 15)).toBe(13);
   expect(firstOf(15, 3)).toBe(1);
 });

@@ -13,7 +13,7 @@ const sizes = [
   [60, 15],
 ] as const;
 
-/** Opens the logs of all services from those of the first one. */
+/** Opens the log of the first service, then selects all services. */
 async function opened(logs: FakeLogs, size: readonly [number, number], env = {}): Promise<TestScreen> {
   const screen = await openScreen({ size, env, logs });
   screen.type('l');
@@ -75,7 +75,7 @@ for (const [columns, rows] of sizes) {
   });
 }
 
-test('long lines are wrapped, or read by scrolling to the right', async () => {
+test('long lines can be wrapped or scrolled horizontally', async () => {
   const screen = await opened(fakeLogs(failover), [80, 24]);
   screen.type('w');
   await expect(`${await screen.until(/\n +\(1204, 'cup'\)/)}\n`).toMatchFileSnapshot('log-wrapped-80x24.txt');
@@ -85,7 +85,7 @@ test('long lines are wrapped, or read by scrolling to the right', async () => {
   expect(await screen.until(/‹/)).toMatch(/‹T INTO orders \(id, item\) VALUES \(1204, 'cup'\)/);
 });
 
-test('time stands before lines as it is wanted: not at all, of day, in full, or since', async () => {
+test('timestamps cycle through time of day, full date, relative and none', async () => {
   const screen = await opened(fakeLogs(failover), [120, 40]);
   const line = (text: string) => text.split('\n').find((each) => /secondary.*leader \(patroni1\)/.test(each));
   expect(line(screen.text())).toMatch(/^│ {2}21:04:10\.060 patroni3 {4}no action/);
@@ -99,47 +99,47 @@ test('time stands before lines as it is wanted: not at all, of day, in full, or 
   expect(line(await screen.until((text) => !/0\.160 s/.test(text)))).toMatch(/^│ {2}patroni3 {4}no action/);
 });
 
-test('JSON and prefixes are taken apart, and shown as written on a key', async () => {
+test('JSON and prefixes are parsed, and a key shows the raw lines', async () => {
   const screen = await opened(fakeLogs(failover), [120, 40]);
   expect(screen.text()).toMatch(/etcd2 {7}lease expired {2}lease-id=694d8a2f1c0b7d11/);
   screen.type('u');
   expect(await screen.until(/"level":"info"/)).toMatch(/etcd2 {7}\{"level":"info","ts":"2026-/);
 });
 
-test('without UTF-8 logs are ASCII', async () => {
+test('logs are drawn in ASCII when UTF-8 is unavailable', async () => {
   const screen = await opened(fakeLogs([...failover, ...nasty]), [80, 24], { LANG: 'C' });
   const text = screen.text();
   expect(text).not.toMatch(/[^\x20-\x7e\n]/);
   await expect(`${text}\n`).toMatchFileSnapshot('log-ascii-80x24.txt');
 });
 
-test('without colour nothing of a log is coloured, and it reads the same', async () => {
+test('with NO_COLOR a log has the same text and no colours', async () => {
   const frame = async (env: Record<string, string>) => {
     const screen = await opened(fakeLogs([...failover, ...nasty]), [120, 40], env);
     return { text: screen.text(), raw: screen.raw() };
   };
   const [plain, colored] = [await frame({ NO_COLOR: '1' }), await frame({})];
   expect(plain.text).toBe(colored.text);
-  // A service in its hue, a word as its writer coloured it.
+  // Service names have their own colour, and text keeps the colours from the log line.
   expect(colored.raw).toMatch(/\x1b\[[\d;]*3[2456]m(patroni|redis|etcd|sentinel)\d/);
   expect(colored.raw).toMatch(/\x1b\[[\d;]*31m.{0,20}failed/);
   expect(plain.raw).not.toMatch(/\x1b\[[\d;]*3[0-7]m/);
 });
 
-test('a level hides the lines of an entry together, and notes of our own show at every level', () => {
+test('a level filter applies to all lines of an entry, and notes are shown at every level', () => {
   const text = textOf(fakeLogs(failover), { levels: ['error'] });
   expect(text).toMatch(/E duplicate key.*\n.*DETAIL:.*\n.*STATEMENT:/);
   expect(text).toMatch(/patroni2 +── killed/);
   expect(text).not.toMatch(/no action|WAL stream/);
 });
 
-test('the service is left out where there is just one and little room', () => {
+test('the service column is hidden for a single service on a narrow screen', () => {
   const changes = { services: ['backend'] };
   expect(textOf(fakeLogs(failover), changes)).toMatch(/21:04:03\.989 {3}postgres: writing/);
   expect(textOf(fakeLogs(failover), changes, {}, [120, 40])).toMatch(/21:04:03\.989 backend {3}postgres: writing/);
 });
 
-test('matches are inverted, and not so in the inverted line of the cursor', () => {
+test('matches are inverted, except on the cursor line, which is itself inverted', () => {
   const logs = fakeLogs(failover);
   const { shown } = drawn(logs, { filter: 'lock' });
   const last = shown.log?.last() ?? null;
@@ -149,7 +149,7 @@ test('matches are inverted, and not so in the inverted line of the cursor', () =
   expect(lines.some((line) => line.includes('with the \x1b[27m\x1b[1mlock\x1b[22m'))).toBe(true);
 });
 
-test('what is searched for is marked as soon as it is known where it stands', () => {
+test('matches are highlighted as soon as their positions are known', () => {
   const slow = fakeLogs(failover, { slow: true });
   expect(drawn(slow, { filter: 'lock' }).lines.join('\n')).not.toMatch(/\x1b\[7mlock/);
   const { marks } = fakeLogs(failover).finder;
@@ -171,7 +171,7 @@ const anyText = fc.oneof(
     .map((parts) => parts.join('')),
 );
 
-test('whatever is written, every row is exactly as wide as the terminal, and nothing of it reaches the terminal as code', () => {
+test('for any log content, every row is exactly the terminal width and contains no control characters from the log', () => {
   const line: fc.Arbitrary<FakeLine> = fc.record({
     ago: fc.integer({ min: 0, max: 90_000_000 }),
     service: fc.constantFrom(null, ...stackServices),
@@ -211,7 +211,7 @@ test('whatever is written, every row is exactly as wide as the terminal, and not
   );
 });
 
-test('a service has the same hue every time, and members of one system differ in theirs', () => {
+test('a service always gets the same colour, and members of one system get different colours', () => {
   const hues = (name: string) => [1, 2, 3].map((number) => hueOf(`${name}${number}`));
   for (const name of ['etcd', 'patroni', 'redis', 'sentinel']) expect(new Set(hues(name)).size).toBe(3);
   expect(hues('redis')).toEqual(hues('redis'));

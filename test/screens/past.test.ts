@@ -14,7 +14,7 @@ import { fakeLogs } from './fake-logs.ts';
 import { openScreen, type ScreenTestOptions, viewOf } from './screen.ts';
 
 const second = 1_000;
-/** A minute that ends now: redis3 was stopped 20 s ago, and again 5 s ago. */
+/** The snapshots cover the last minute. redis3 was stopped 20 s ago, and again 5 s ago. */
 const broken = (ago: number): boolean => (ago <= 20 && ago > 12) || ago <= 5;
 const snapshots: readonly Snapshot[] = Array.from({ length: 61 }, (_, index) => {
   const ago = 60 - index;
@@ -61,7 +61,7 @@ const open = (options: ScreenTestOptions = {}) =>
   });
 const present = (shown: string) => !shown.includes('PAST');
 
-describe('frames of the past', () => {
+describe('frame snapshots of the history view', () => {
   for (const [columns, rows] of [
     [120, 40],
     [80, 24],
@@ -83,7 +83,7 @@ describe('frames of the past', () => {
     });
   }
 
-  test('without UTF-8 and without colours it is told from now by words and by inversion', async () => {
+  test('without UTF-8 and colours, the past is marked by text and inverse video', async () => {
     const screen = await open({ env: { LANG: 'C', NO_COLOR: '1' } });
     screen.type(',');
     const text = await screen.until(/PAST 21:04:10 +-1 s/);
@@ -93,7 +93,7 @@ describe('frames of the past', () => {
   });
 });
 
-test('a second back and forth, three at once, and past the newest it is now again', async () => {
+test('steps back and forward by seconds, and returns to the present after the newest snapshot', async () => {
   const screen = await open();
   screen.type(',,,');
   await screen.until(/PAST 21:04:08 +−3 s/);
@@ -105,7 +105,7 @@ test('a second back and forth, three at once, and past the newest it is now agai
   await screen.until(present);
 });
 
-test('the stack goes on behind the past: only how long ago it was goes on to show, and Esc shows how it is', async () => {
+test('live updates change only the age shown in the history view, and Esc shows the current state', async () => {
   const screen = await open();
   screen.type('<,');
   const before = await screen.until(/PAST 21:04:05 +−6 s/);
@@ -118,7 +118,7 @@ test('the stack goes on behind the past: only how long ago it was goes on to sho
   expect(await screen.until(present)).toMatch(/etcd1 +exited/);
 });
 
-test('by event and by incident; where there is none it says so', async () => {
+test('jumps by event and by incident, and shows a message when there is none', async () => {
   const screen = await open();
   screen.type('[');
   await screen.until(/PAST 21:04:06/);
@@ -135,7 +135,7 @@ test('by event and by incident; where there is none it says so', async () => {
   await screen.until(present);
 });
 
-test('what is kept begins somewhere, and that is said', async () => {
+test('shows a message when the start of the retained history is reached', async () => {
   const screen = await open({
     travel: (store) => createTravel({ store, past: pastOf(snapshots.slice(-2)) }),
   });
@@ -144,7 +144,7 @@ test('what is kept begins somewhere, and that is said', async () => {
   await screen.until(/what is kept begins at 21:04:10/);
 });
 
-test('Enter on an event goes to its moment and closes the events; on an incident, to where it began', async () => {
+test('Enter on an event jumps to its time and closes the list, and on an incident jumps to its start', async () => {
   const screen = await open();
   screen.type('v');
   await screen.until(/Incidents/);
@@ -156,7 +156,7 @@ test('Enter on an event goes to its moment and closes the events; on an incident
   await screen.until((shown) => /PAST 21:04:06/.test(shown) && !/Events ──/.test(shown));
 });
 
-test('Esc leaves a filter first, then the past, then the layer', async () => {
+test('Esc clears the filter first, then leaves the past, then closes the open layer', async () => {
   const screen = await open();
   screen.type('3\r');
   await screen.until(/What others say of it/);
@@ -174,7 +174,7 @@ test('Esc leaves a filter first, then the past, then the layer', async () => {
   await screen.until(/1 ▲ Containers/);
 });
 
-test('a held screen is where stepping begins, and p in the past leads back', async () => {
+test('stepping starts from a paused screen, and p in the past returns to the present', async () => {
   const screen = await open();
   screen.type('p');
   await screen.until(/HELD/);
@@ -186,7 +186,7 @@ test('a held screen is where stepping begins, and p in the past leads back', asy
   expect(await screen.until(present)).not.toMatch(/HELD/);
 });
 
-describe('what changes the stack, and what is about now, is refused in the past', () => {
+describe('commands that change the stack or need live data are refused in the past', () => {
   const doctor = createDoctor(() => Promise.reject(new Error('nobody asked for it')));
 
   for (const key of ['x', 'r', 'S', 'e', 'E', '!', 'H', 'P', 'D', '\x12']) {
@@ -203,7 +203,7 @@ describe('what changes the stack, and what is about now, is refused in the past'
     });
   }
 
-  test('also from the palette', async () => {
+  test('they are also refused from the command palette', async () => {
     const screen = await open({ actions: fakeActions() });
     screen.type(',');
     await screen.until(/PAST/);
@@ -213,7 +213,7 @@ describe('what changes the stack, and what is about now, is refused in the past'
     await screen.until(/this is 21:04:10: Esc returns to now/);
   });
 
-  test('a menu of the present does not go along', async () => {
+  test('an open menu is closed when jumping to the past', async () => {
     const drills = fakeDrills();
     const screen = await open({ drills });
     screen.type('!');
@@ -226,7 +226,7 @@ describe('what changes the stack, and what is about now, is refused in the past'
   });
 });
 
-test('marks of the past are those of now', async () => {
+test('marked rows stay marked after a visit to the past', async () => {
   const screen = await open({ actions: fakeActions() });
   screen.type(' ');
   await screen.until(/1 marked/);
@@ -267,7 +267,7 @@ describe('R', () => {
     return { recording, end };
   };
 
-  test('begins and ends a recording, says where it is, and how much of it there is', async () => {
+  test('starts and stops a recording, and shows its path, duration and size', async () => {
     const screen = await open({ recording: fakeRecording().recording });
     screen.type('R');
     await screen.until(/recording to \/home\/me\/2026\.paws: R ends it/);
@@ -278,7 +278,7 @@ describe('R', () => {
     expect(text).not.toMatch(/REC/);
   });
 
-  test('why it did not begin, or ended by itself, is said', async () => {
+  test('shows why a recording failed to start or stopped by itself', async () => {
     const refused = await open({ recording: fakeRecording('no space').recording });
     refused.type('R');
     await refused.until(/no space/);
@@ -317,7 +317,7 @@ describe('a recording', () => {
       let view = store.get();
       move = (to) => {
         position = to;
-        // A view is told to be another one by its identity.
+        // Subscribers detect a new view by object identity.
         if (view !== null) view = { ...view };
         for (const listener of listeners) listener();
       };
@@ -351,7 +351,7 @@ describe('a recording', () => {
     });
   }
 
-  test('plays faster and slower, stops, and is stepped through; Esc only closes what is open', async () => {
+  test('a replay can be sped up, slowed down, paused and stepped, and Esc only closes the open layer', async () => {
     const screen = await recorded();
     await screen.until(/REPLAY friday\.paws +1x +40 s of 1m 00s .* 21:03:51/);
     screen.type('}}');
@@ -372,7 +372,7 @@ describe('a recording', () => {
     await screen.until((shown) => /21:04:06/.test(shown) && !/Events ──/.test(shown));
   });
 
-  test('what its drill has measured is there by the key that breaks something now, which closes it, too', async () => {
+  test('the drill key opens and closes the recorded drill report', async () => {
     const screen = await recorded({ reportAt: (moment) => report({ drill: moment < at(19) ? 'first' : 'second' }) });
     expect(screen.text()).toMatch(/! drill /);
     screen.type('p!');
@@ -403,7 +403,7 @@ describe('a recording', () => {
     });
   }
 
-  test('what is wrong with it is said when it opens, and what stops it each time it does', async () => {
+  test('shows a problem with the recording when it opens, and a playback error each time it occurs', async () => {
     const said = { trouble: { text: 'its last 12 bytes are left out' } };
     const screen = await recorded({}, said);
     await screen.until(/its last 12 bytes are left out/);
@@ -416,7 +416,7 @@ describe('a recording', () => {
     }
   });
 
-  test('help has its keys, and begins with them', async () => {
+  test('help lists the history keys first', async () => {
     const screen = await recorded();
     screen.type('?');
     expect(await screen.until(/In the past/)).toMatch(/Keys ─.*\n.*In the past/);

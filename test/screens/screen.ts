@@ -18,9 +18,9 @@ import type { Notify } from '../../source/ui/terminal/notices.ts';
 import { emulator } from '../helpers/emulator.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
-// Clocks on frames are local time.
+// Frames show local time, so fix the time zone.
 process.env.TZ = 'UTC';
-// Ink builds a console of its own; Vitest's has no constructor.
+// Ink creates its own console, and Vitest's console has no `Console` constructor.
 Object.assign(console, { Console });
 const ownConsole = { ...console };
 
@@ -36,7 +36,7 @@ export type ScreenTestOptions = {
   readonly sessions?: Sessions;
   readonly consoles?: Consoles;
   readonly connections?: Connections;
-  /** Made over the store that the test shows its views by. */
+  /** Builds the history navigation on top of the store through which the test publishes views. */
   readonly travel?: (store: Store) => Travel;
   readonly frozen?: string;
   readonly reportAt?: (at: number) => DrillReport | null;
@@ -44,25 +44,25 @@ export type ScreenTestOptions = {
   readonly notify?: Notify;
 };
 
-/** The screen as a person sees it: real Ink, drawn by a terminal emulator, fed by a store and a clock of the test's own. */
+/** The UI as a user sees it: real Ink rendered by a terminal emulator, with a fake store and clock. */
 export type TestScreen = {
-  /** What shows, without trailing blanks. Throws when nothing does: an empty frame never equals anything by chance. */
+  /** Returns the visible text without trailing blanks. Throws if it is empty, so that a blank frame cannot pass a test. */
   text(): string;
-  /** Resolves with what shows as soon as it fulfils the condition. */
+  /** Resolves with the visible text as soon as it meets the condition. */
   until(condition: RegExp | ((text: string) => boolean)): Promise<string>;
-  /** Bytes as a terminal sends them. */
+  /** Sends raw input bytes, as a terminal would. */
   type(bytes: string): void;
   show(view: View): void;
   resize(columns: number, rows: number): Promise<void>;
-  /** Lets time pass; what waited for it runs. */
+  /** Advances the clock and runs the timers that are due. */
   pass(ms: number): void;
-  /** How many wait for time to pass. */
+  /** Returns the number of pending timers. */
   timers(): number;
-  /** Everything written, escape codes and all. */
+  /** Returns all output, including escape codes. */
   raw(): string;
-  /** Answers that the terminal has given to questions of ours. */
+  /** Returns how many of our queries the terminal has answered. */
   replies(): number;
-  /** Exit status, once it has ended. */
+  /** Resolves with the exit status. */
   readonly ended: Promise<number>;
   readonly stdin: PassThrough;
   readonly stdout: Writable;
@@ -71,7 +71,7 @@ export type TestScreen = {
   errors(): string;
 };
 
-/** What the monitor would show of a snapshot. */
+/** Builds the view that the monitor would produce for a snapshot. */
 export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): View {
   const history = createHistory();
   for (let point = 60; point > 0; point -= 1) history.record(report(snapshot), snapshot.at - point * 5_000);
@@ -87,7 +87,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
   const stdout = new Writable({
     write(chunk: Buffer, _encoding, done) {
       written += chunk.toString();
-      // As a terminal's line discipline does (ONLCR).
+      // Translate newlines, as a terminal's line discipline does (ONLCR).
       terminal.write(chunk.toString().replaceAll('\n', '\r\n'), () => {
         done();
         for (const look of watchers) look();
@@ -180,11 +180,11 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     });
 
   onTestFinished(async () => {
-    // The second one is for a drill that runs.
+    // The second Ctrl+C is needed if a drill is running.
     stdin.write('\x03');
     stdin.write('\x03');
     await ended;
-    Object.assign(console, ownConsole); // Ink puts it back wrongly where two screens were open at a time
+    Object.assign(console, ownConsole); // Ink restores it incorrectly if two screens were open at once
   });
   await Promise.race([started.promise, ended]);
   if (calls.firstFrame === 0) throw new Error(`the screen did not open: ${said}`);
@@ -217,7 +217,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
   };
 }
 
-/** A clock that stands until it is told to go on. */
+/** A fake clock that only advances when the test moves it. */
 function testClock(start: number): { clock: Clock; set(at: number): void; pass(ms: number): void; timers(): number } {
   let at = start;
   const waiting = new Map<() => void, number>();

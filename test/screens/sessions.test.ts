@@ -66,7 +66,7 @@ for (const [columns, rows] of [
   });
 }
 
-test('they are asked for only while they are in sight; the selection stays with its session', async () => {
+test('sessions are polled only while visible, and the selection follows its session', async () => {
   const { sessions, watching } = fake({ rows: queue, unread: [] });
   const screen = await openScreen({ sessions });
   expect(watching()).toBe(0);
@@ -98,7 +98,7 @@ const endSession = action({
   ask: { what: 'Process', hint: 'its pid', initial: '' },
 });
 
-test('x asks before the selected one is ended, whoever moves meanwhile', async () => {
+test('x previews ending the selected session and asks for confirmation', async () => {
   const { sessions, watching } = fake({ rows: queue, unread: [] });
   const actions = fakeActions();
   const screen = await openScreen({ sessions, actions: { ...actions, list: () => [endSession] } });
@@ -111,7 +111,7 @@ test('x asks before the selected one is ended, whoever moves meanwhile', async (
   expect(watching()).toBe(1);
 });
 
-test('sorted by a column the tree is flat; those who block can be had alone; one is opened and explained', async () => {
+test('sorting flattens the tree, a filter shows only blockers, and a session can be opened and explained', async () => {
   const screen = await openScreen({ sessions: fake({ rows: queue, unread: [] }).sessions });
   screen.type('Q');
   await screen.until(/3 held up/);

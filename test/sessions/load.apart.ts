@@ -65,7 +65,7 @@ async function watch(...keys: readonly string[]): Promise<PtyTerminal> {
 
 const odd = '<b>&\x1b]0;title\x07\x1b[41m';
 
-test('programs of this machine are named, each at its own session, through a published port', async () => {
+test('each session through a published port shows the name of its local process', async () => {
   const url = await databaseUrl();
   const pids: unknown[] = [];
   for (const number of [1, 2, 3]) {
@@ -74,7 +74,7 @@ test('programs of this machine are named, each at its own session, through a pub
     onTestFinished(() => void child.kill());
     await once(child.stdout, 'data');
     pids.push(child.pid);
-    await sleep(500); // as by hand: those that start within one moment can't be told apart
+    await sleep(500); // like manual starts: processes that start at the same moment cannot be distinguished
   }
   const terminal = await watch();
   for (const [index, pid] of pids.entries())
@@ -83,7 +83,7 @@ test('programs of this machine are named, each at its own session, through a pub
   await terminal.waitFor(new RegExp(`node \\(pid ${pids[1]}\\) +→ db ★ +leader +1 idle +1 `));
 });
 
-test('a query is planned and never run; one of a million characters stays text, without its password', async () => {
+test('EXPLAIN never runs the query, and a million-character query is shown as plain text with passwords redacted', async () => {
   const url = await databaseUrl();
   const client = await connect(url, 'planned');
   await client.query('drop table if exists users; create table users (id serial primary key, password text)');
@@ -112,7 +112,7 @@ test('a query is planned and never run; one of a million characters stays text, 
   expect(terminal.sent()).not.toMatch(/hush|\]0;title|\[41m/);
 });
 
-test('of open transactions the oldest that holds vacuum back is found', async () => {
+test('finds the oldest open transaction that blocks vacuum', async () => {
   const url = await databaseUrl();
   await (await connect(url, 'harmless')).query('begin');
   await (await connect(url, 'forgetful')).query('begin isolation level repeatable read; select pg_sleep(0.2)');
@@ -125,7 +125,7 @@ test('of open transactions the oldest that holds vacuum back is found', async ()
   expect(later?.old).toMatchObject({ application: 'forgetful', state: 'idle in transaction' });
 });
 
-test('500 sessions: who uses them up is told; the screen takes less than 5 % of a core, and a key 50 ms', async () => {
+test('with 500 sessions, reports the client that uses them, stays under 5 % of a core and handles a key within 50 ms', async () => {
   const url = await databaseUrl();
   const root = await connect(url, 'shop');
   await root.query('create table if not exists accounts (id int)');
@@ -167,7 +167,7 @@ test('500 sessions: who uses them up is told; the screen takes less than 5 % of 
   within(p99, 50);
 }, 240_000);
 
-test('the slow log, refusals and evictions of Redis; names stay text, passwords are masked', async () => {
+test('shows the Redis slow log, rejected commands and evictions, with names escaped and passwords redacted', async () => {
   const redis = await cache();
   await redis.client('SETNAME', `<i>${'n'.repeat(1e6)}`);
   await redis.config('SET', 'slowlog-log-slower-than', 0);
@@ -190,7 +190,7 @@ test('the slow log, refusals and evictions of Redis; names stay text, passwords 
   expect(terminal.sent()).not.toMatch(/hush|\]0;title|\[41m/);
 });
 
-test('the largest of a million keys are found, while the latency of Redis rises by less than 1 ms', async () => {
+test('finds the largest of a million keys while adding less than 1 ms to Redis latency', async () => {
   const redis = await cache();
   await redis.call('debug', 'populate', 999_997);
   await redis.set(Buffer.from([0xff, 0xfe]), 'x'.repeat(9e6));
@@ -198,7 +198,7 @@ test('the largest of a million keys are found, while the latency of Redis rises 
   await redis.select(3);
   await redis.rpush('jobs', ...Array.from({ length: 4_000 }, () => 'x'.repeat(1_000)));
   const container = (await stack.compose('ps', '--quiet', 'cache')).trim();
-  /** Its mean over 10 s, ms. */
+  /** Returns the mean Redis latency over 10 s, in ms. */
   const latency = async (): Promise<number> => {
     const { stdout } = await promisify(execFile)('docker', [
       'exec',
@@ -218,7 +218,7 @@ test('the largest of a million keys are found, while the latency of Redis rises 
   const during = await latency();
   terminal.press('Space');
   const stoppedAt = await terminal.waitFor(/ of 1 000 000 ── stopped/);
-  await sleep(1_500); // the turn that was under way
+  await sleep(1_500); // let the scan batch in progress finish
   const before = await scans();
   await sleep(1_500);
   expect(await scans()).toBe(before);

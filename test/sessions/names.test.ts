@@ -13,7 +13,7 @@ const socket = (name: string, ageS: number, port: number) => ({
   program: { name, startedS: 1_000 - ageS },
 });
 
-test('a program is known by its port, else by its age; where neither tells, it is not guessed', () => {
+test('a process is matched to a session by port, else by age, and an ambiguous match lists all candidates', () => {
   const sockets = [
     socket('dead', 900, 9),
     socket('direct', 900, 1),
@@ -33,7 +33,7 @@ test('a program is known by its port, else by its age; where neither tells, it i
   });
 });
 
-test('reasons name the container behind an address, else the client as it calls itself', () => {
+test('reasons name a client by the container at its address, or else by its application name', () => {
   const shop = { application: 'JDBC', address: '172.20.0.9' };
   const held = {
     old: { ...shop, pid: 7, state: 'active', ms: 960_000 },

@@ -6,7 +6,7 @@ import { session } from './session.ts';
 const drawn = (rows: readonly SessionRow[]) =>
   inPlace(rows).map(({ id, depth, holdsUp }) => `${'  '.repeat(depth)}${id}${holdsUp === 0 ? '' : ` (${holdsUp})`}`);
 
-test('a queue for a lock stands under who holds it, each in its turn; then what runs, what is left open, and who is idle', () => {
+test('lock waiters are nested under the holder in queue order, followed by active, idle-in-transaction and idle sessions', () => {
   const rows = [
     session('7', { state: 'idle', sinceMs: 900_000 }),
     session('3', { blockedBy: ['2'], sinceMs: 50 }),
@@ -20,7 +20,7 @@ test('a queue for a lock stands under who holds it, each in its turn; then what 
   expect(drawn(rows.toReversed())).toEqual(drawn(rows));
 });
 
-test('two that wait for each other, and somebody behind them, are each there once', () => {
+test('two deadlocked sessions and a third waiting behind them are each listed once', () => {
   const rows = [
     session('1', { blockedBy: ['2'] }),
     session('2', { blockedBy: ['1'] }),
@@ -33,7 +33,7 @@ test('two that wait for each other, and somebody behind them, are each there onc
   ).toEqual(['1', '2', '3']);
 });
 
-test('the same process of another member is another session', () => {
+test('the same pid on another member is a different session', () => {
   const other = { ...session('1'), member: 'patroni3', key: keyOf({ system: 'patroni', member: 'patroni3' }, '1') };
   expect(drawn([session('1'), other, session('2', { blockedBy: ['1'] })])).toEqual(['1 (1)', '  2', '1']);
 });

@@ -4,7 +4,7 @@ import { parseSlowLog } from '../../source/systems/redis/clients/slow.ts';
 
 const line = (parts: string): string => `${parts} fd=8 sub=0 psub=0 multi=-1 tot-mem=22426 events=r`;
 
-test('clients of Redis, without those that belong to it', () => {
+test('parses Redis clients and omits replicas, Sentinels and paws-top itself', () => {
   const text = [
     line('id=7 addr=172.20.0.9:5512 name=web age=90 idle=4 flags=N db=2 cmd=get user=app'),
     line('id=8 addr=[fd00::9]:5513 name= age=9 idle=7 flags=b db=0 cmd=blpop user=default'),
@@ -28,7 +28,7 @@ test('clients of Redis, without those that belong to it', () => {
   ]);
 });
 
-test('the slow log has no passwords', () => {
+test('passwords in the slow log are redacted', () => {
   const commands = ['auth app hush', 'config set requirepass hush', 'acl setuser app >hush', 'keys *'];
   const entries = parseSlowLog(commands.map((words, id) => [id, 1, 12_000, words.split(' '), '172.20.0.9:5', '']));
   expect(entries.map(({ command }) => command)).toEqual([

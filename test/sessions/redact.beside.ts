@@ -35,7 +35,7 @@ test.each([
   ["select * from logins where password = 'hunter2'", "Filter: (word = '…'::text)"],
   ["select * from users where id = 'hunter2' and password = ''", 'invalid input syntax for type integer: "…"'],
   [`select 'hunter2' ${' '.repeat(1_100)} as password`, 'track_activity_query_size'],
-])('the list, the whole query and the plan hide the secret (%#)', async (sql, plan) => {
+])('the secret is redacted in the session list, the full query and the plan (%#)', async (sql, plan) => {
   // Statements that fail stay in pg_stat_activity too.
   await client.query(sql).catch((error: unknown) => expect(error).toMatchObject({ code: '22P02' }));
   const probe = openSessionsProbe(access, 10_000);

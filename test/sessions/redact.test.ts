@@ -46,15 +46,15 @@ test.each([
 });
 
 test.each(['passhash', 'pwhash', 'userpw', 'pswd', 'creds', 'privkey', 'mfa_seed', 'session_id', 'recoveryCode'])(
-  'the value of %s is hidden',
+  'the value of %s is redacted',
   (name) => expect(redactSql(`update users set ${name} = 'hush'`)).not.toContain('hush'),
 );
 
-test('a truncated statement loses its strings, because the rest may name a secret', () => {
+test('all strings of a truncated statement are redacted, because the missing part may name a secret', () => {
   expect(redactSql("select 'hush' as pa", true)).toBe("select '…' as pa");
 });
 
-test('a plan keeps its estimates, and its values only if its statement does', () => {
+test('a plan keeps its estimates, and its values are redacted if those of its statement are', () => {
   const plan = "Hash Join  (cost=0.00..135.50 rows=1200 width=36)\n  Sort Key: a\n  Filter: (a = 'hush'::text)";
   expect(redactPlan(plan, "select * from v where a = 'hush'")).toBe(plan);
   expect(redactPlan(plan, "select * from v where password = 'hush'")).toBe(plan.replace('hush', '…'));
@@ -92,7 +92,7 @@ const template = fc.constantFrom(
   'call register(?, ?)',
 );
 
-test('no character of a secret survives any quoting, surroundings or truncation', () => {
+test('no character of a secret leaks under any quoting, context or truncation', () => {
   fc.assert(
     fc.property(noise, template, quote, secret, fc.nat(), (before, shape, quoted, value, cut) => {
       const sql = `${before} ${shape.replaceAll('?', () => quoted(value))}`;
@@ -103,7 +103,7 @@ test('no character of a secret survives any quoting, surroundings or truncation'
   );
 });
 
-test('the tokens of any text add up to that text', () => {
+test('concatenating the tokens of any text reproduces that text', () => {
   fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...awkward, 'u&', '😀', '.') }), (sql) => {
       expect(tokenizeSql(sql).reduce((all, { text }) => all + text, '')).toBe(sql);
@@ -114,7 +114,7 @@ test('the tokens of any text add up to that text', () => {
 
 // Quadratic time would take minutes at this size.
 test.each(['password', "'\\", "''", '://a:', '$a', '$a$ $b', '/*', 'f(', 'insert ', 'aB', 'token=', '"', '1.'])(
-  '300,000 characters of %j are redacted to their end',
+  'a secret after 300,000 characters of %j is still redacted',
   (piece) => {
     const text = piece.repeat(3e5 / piece.length);
     expect(redactSql(`${text} password 'hush'`)).not.toContain('hush');

@@ -1,6 +1,6 @@
 import { keyOf, type SessionRow } from '../../source/systems/kit/sessions.ts';
 
-/** A session of patroni2's that runs something. */
+/** Builds an active session on patroni2. */
 export function session(id: string, parts: Partial<SessionRow> = {}): SessionRow {
   const member = { system: 'patroni', member: 'patroni2' } as const;
   return {

@@ -3,7 +3,7 @@ import { etcdService, lastingStack, patroniFile } from '../helpers/foreign-stack
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 
 const project = 'queue';
-/** Each in a container of its own, in this order. */
+/** Defines a database client that runs in its own container. The clients connect in the order listed below. */
 const client = (name: string, sql: string) => `
   ${name}:
     image: paws-top/patroni
@@ -35,7 +35,7 @@ const watchSessions = async (): Promise<PtyTerminal> => {
   return terminal;
 };
 
-test('a queue for a lock: its root, its order and its clients are right, and ending the root frees all', async () => {
+test('a lock queue shows the right blocker, order and clients, and ending the blocker releases all waiters', async () => {
   await stack.told(({ patroni }) => patroni?.writable === true, 100_000);
   const terminal = await watchSessions();
   await terminal.waitFor(/6 held up/, 60_000);
@@ -67,7 +67,7 @@ test('a queue for a lock: its root, its order and its clients are right, and end
   await terminal.waitFor((screen) => /Sessions ── \d/.test(screen) && !/held up/.test(screen));
 });
 
-test('a client of Redis that waits is ended, and comes back as another', async () => {
+test('a blocked Redis client can be killed, and reconnects with a new id', async () => {
   await stack.told(({ redis }) => redis?.master != null);
   const terminal = await watchSessions();
   terminal.press('/blpop');

@@ -9,7 +9,7 @@ import { accessTo, startServer } from '../systems/fake-server.ts';
 const engine = { peers: async () => [] };
 const client = 'id=7 addr=127.0.0.1:5512 name=web age=90 idle=4 flags=N db=2 cmd=get user=app\n';
 
-/** A Redis with one client; `clients`: as many as it says. */
+/** Starts a fake Redis that lists one client but reports `clients` connected clients. */
 const redisWith = (clients: number) =>
   startRedis(([name, what]) => {
     if (name === 'info') return `# Clients\r\nconnected_clients:${clients}\r\n`;
@@ -21,7 +21,7 @@ const named = (name: string, { port }: { readonly port: number }): Access => {
   return { ...access, member: { ...access.member, name } };
 };
 
-/** What is told next that is so. */
+/** Resolves with the next published state that satisfies the predicate. */
 const until = ({ latest }: Sessions, isSo: (seen: SessionsSeen) => boolean): Promise<SessionsSeen> =>
   new Promise((resolve) => {
     const unsubscribe = latest.subscribe(() => {
@@ -32,7 +32,7 @@ const until = ({ latest }: Sessions, isSo: (seen: SessionsSeen) => boolean): Pro
     });
   });
 
-test('a member that hangs and one with too many clients are told of; the others have their sessions', async () => {
+test('a hung member and one with too many clients are reported, and the sessions of the others are still listed', async () => {
   const hung = await startServer(() => undefined);
   const crowded = await redisWith(5_000);
   const well = await redisWith(1);
@@ -47,7 +47,7 @@ test('a member that hangs and one with too many clients are told of; the others 
   ]);
 });
 
-test('when nobody looks nobody is asked, and no connection is left', async () => {
+test('when the last watcher leaves, no connection stays open', async () => {
   const redis = await redisWith(1);
   const survey = async () => ({ access: [named('redis1', redis)], containers: [], engine });
   const sessions = createSessions({ survey, report: () => null });
@@ -58,7 +58,7 @@ test('when nobody looks nobody is asked, and no connection is left', async () =>
   await vi.waitFor(() => expect(redis.open()).toBe(0));
 });
 
-test('without the engine it is said why there are none', async () => {
+test('when the engine is unreachable, the error is reported instead of sessions', async () => {
   const survey = () => Promise.reject(new StackError('unreachable', 'the container engine does not answer'));
   const sessions = createSessions({ survey, report: () => null });
   onTestFinished(sessions.watch());

@@ -20,20 +20,20 @@ const ended = eventOf({
   text: 'restart redis2: done',
 });
 
-test('what is done to a member after an action on it began is by that action', () => {
+test('an event on a member is attributed to an action that has started on that member', () => {
   expect(announcedBy([begun], 'redis2', 2_000)).toBe('action restart redis2');
   expect(announcedBy([begun], 'redis3', 2_000)).toBeNull();
   expect(announcedBy([{ ...begun, subject: null }], 'redis3', 2_000)).toBe('action restart redis2');
 });
 
-test('not once it has ended, but for what is told a moment later', () => {
+test('an event is not attributed to a finished action, unless it arrives just after the end', () => {
   expect(announcedBy([begun, ended], 'redis2', 4_500)).toBe('action restart redis2');
   expect(announcedBy([begun, ended], 'redis2', 9_000)).toBeNull();
   const again = { ...begun, id: 3, at: 8_000, seenAt: 8_000, by: 'action stop redis2', text: 'stop redis2' };
   expect(announcedBy([begun, ended, again], 'redis2', 9_000)).toBe('action stop redis2');
 });
 
-test('a change by another process ends with its own word too', () => {
+test('a profile change by another process also ends with its own end event', () => {
   const text = 'change of profile to backend';
   const change = { ...begun, subject: null, by: `action ${text}`, text };
   const over = { ...ended, subject: null, level: 'info', text: `${text} is over` } as const;
@@ -41,7 +41,7 @@ test('a change by another process ends with its own word too', () => {
   expect(announcedBy([change, over], 'redis2', 9_000)).toBeNull();
 });
 
-test('what was announced long ago, or by others, is nobody of ours', () => {
+test('an event is not attributed to an old action or to a drill', () => {
   expect(announcedBy([begun], 'redis2', 3_600_000)).toBeNull();
   expect(announcedBy([begun, ended], 'redis2', -3_600_000), 'the clock was put back').toBeNull();
   expect(announcedBy([{ ...begun, by: 'drill redis-master-kill' }], 'redis2', 2_000)).toBeNull();

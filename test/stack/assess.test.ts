@@ -10,29 +10,29 @@ const adding =
 const everybody = (change: (member: string) => h.Modifier): h.Modifier[] =>
   h.healthySnapshot().containers.map((box) => change(box.service ?? ''));
 
-describe('the whole', () => {
+describe('the overall verdict', () => {
   test.each([
     ['full', 13],
     ['backend', 6],
     ['minimal', 5],
-  ])('a healthy %s profile is ok without a reason', (profile, containers) => {
+  ])('a healthy %s profile is ok and has no reasons', (profile, containers) => {
     const result = report(h.healthySnapshot({ profile }));
     expect(result.verdict).toEqual({ level: 'ok', reasons: [] });
     expect(result.containers).toHaveLength(containers);
     expect([result.etcd, result.patroni, result.redis].map((system) => system?.verdict)).toEqual(['ok', 'ok', 'ok']);
   });
 
-  test('the report is plain JSON that says when and what', () => {
+  test('the report is plain JSON with its time, stack and profile', () => {
     const result = assess();
     expect(JSON.parse(JSON.stringify(result))).toEqual(result);
     expect(result).toMatchObject({ schema: 1, at: '2026-01-15T21:04:11.000Z', stack: 'paws', profile: 'full' });
   });
 
-  test('the age of what Postgres said stands beside its reading', () => {
+  test('each PostgreSQL reading includes its age', () => {
     expect(assess().patroni?.members.map((row) => row.postgres.ageMs)).toEqual([160, 240, 320]);
   });
 
-  test('a killed replica names itself, two etcd members down say "no quorum", a paused replica is degraded', () => {
+  test('a killed replica is named, two stopped etcd members give "no quorum", and a paused replica is degraded', () => {
     expect(assess(h.stopped('patroni3')).verdict).toMatchObject({
       level: 'degraded',
       reasons: [{ member: 'patroni3' }],
@@ -43,7 +43,7 @@ describe('the whole', () => {
     expect(assess(h.paused('redis2')).verdict.level).toBe('degraded');
   });
 
-  test('reasons stand worst first, then by system, and none twice', () => {
+  test('reasons are sorted worst first, then by system, without duplicates', () => {
     const { reasons } = assess(
       h.stopped('backend'),
       h.stopped('sentinel1'),
@@ -59,7 +59,7 @@ describe('the whole', () => {
     expect(new Set(reasons.map((reason) => reason.text)).size).toBe(reasons.length);
   });
 
-  test('a member in trouble is told of by its system and not by the containers too', () => {
+  test('an unhealthy member is reported by its system only, not also as a container', () => {
     for (const trouble of [
       h.stopped('redis2'),
       h.paused('redis2'),
@@ -71,7 +71,7 @@ describe('the whole', () => {
     }
   });
 
-  test('a stack that starts is unknown, with one reason for each system', () => {
+  test('a starting stack is unknown, with one reason for each system', () => {
     const { verdict } = report(
       h.having(h.healthySnapshot({ profile: 'minimal' }), ...everybody((member) => h.starting(member))),
     );
@@ -83,14 +83,14 @@ describe('the whole', () => {
     ]);
   });
 
-  test('a member that has started again is starting, whatever it answered before', () => {
+  test('a restarted member counts as starting, regardless of its probe results before the restart', () => {
     const again = [h.refusing('redis2'), h.containing('redis2', { health: 'starting', startedAt: h.now - 20 })];
     expect(assess(...again).verdict.reasons.map((reason) => reason.text)).toEqual(['redis2 is starting']);
     const since = [h.refusing('redis2'), h.containing('redis2', { health: 'starting', startedAt: h.now - 9000 })];
     expect(assess(...since).verdict.reasons[0]?.text).toMatch(/^redis2 \(replica\) refuses connections/);
   });
 
-  test('members that were never asked are unknown, not failed', () => {
+  test('members that have not been probed yet are unknown, not failed', () => {
     const fresh: h.Modifier = (snapshot) => ({
       ...snapshot,
       etcd:
@@ -112,7 +112,7 @@ describe('the whole', () => {
     });
   });
 
-  test('nothing to watch is unknown', () => {
+  test('the verdict is unknown when there is nothing to monitor', () => {
     const empty = h.healthySnapshot({
       profile: null,
       containers: [],
@@ -125,7 +125,7 @@ describe('the whole', () => {
     expect(report(empty).verdict.reasons[0]?.text).toMatch(/^nothing to watch/);
   });
 
-  test('clocks that are ahead give ages of nothing, never negative ones', () => {
+  test('timestamps in the future give an age of zero, never a negative one', () => {
     const ahead: h.Modifier = (snapshot) => ({ ...snapshot, at: snapshot.at - 60_000 });
     const result = assess(h.stopped('etcd1'), ahead);
     expect(result.verdict.level).toBe('degraded');
@@ -136,7 +136,7 @@ describe('the whole', () => {
 });
 
 describe('the engine', () => {
-  test('away, with old readings: unknown, whatever they said', () => {
+  test('when it is unreachable and the readings are stale, every verdict is unknown', () => {
     const result = assess(h.stopped('etcd1'), h.engineLost(8000));
     expect(result.verdict.level).toBe('unknown');
     expect(result.verdict.reasons).toHaveLength(1);
@@ -151,13 +151,13 @@ describe('the engine', () => {
     ]);
   });
 
-  test('away for a moment, while the members still answer: what they say counts', () => {
+  test('when it is briefly unreachable and the members still respond, their readings count', () => {
     expect(assess(h.engineLost(1000)).verdict.level).toBe('unknown');
     expect(assess(h.stopped('etcd1'), h.engineLost(1000)).verdict.level).toBe('degraded');
     expect(assess(h.engineLost(1000)).etcd?.verdict).toBe('ok');
   });
 
-  test('answers, but what it runs cannot be told: never "nothing to watch"', () => {
+  test('when it responds but discovery fails, the error is reported instead of "nothing to watch"', () => {
     const problem = { kind: 'internal' as const, message: 'inspect failed', cause: null, tookMs: 3 };
     const failing: h.Modifier = (snapshot) => ({ ...snapshot, engine: { ...snapshot.engine, problem } });
     expect(assess(failing).verdict).toEqual({
@@ -170,7 +170,7 @@ describe('the engine', () => {
     ]);
   });
 
-  test('never seen', () => {
+  test('when it was never reachable, the connection error is the reason', () => {
     const none = h.healthySnapshot({
       containers: [],
       etcd: null,
@@ -204,12 +204,12 @@ describe('containers', () => {
     ['missing', h.missing('backend'), /^backend is missing/],
     ['healthy', h.containing('backend', {}), null],
   ];
-  test.each(backend)('the backend, %s', (_, modifier, text) => {
+  test.each(backend)('reports the right reason when the backend is %s', (_, modifier, text) => {
     const { reasons } = assess(modifier).verdict;
     expect(reasons.map((reason) => reason.text)).toEqual(text === null ? [] : [expect.stringMatching(text)]);
   });
 
-  test('a one-shot container that ended well is fine, one that failed is not', () => {
+  test('a one-shot container that exited with 0 is ok, and one that failed is degraded', () => {
     const shot = {
       ...h.container('migrate', null),
       state: 'exited' as const,
@@ -223,7 +223,7 @@ describe('containers', () => {
     });
   });
 
-  test('a container without a name is called by what there is', () => {
+  test('a container without a name is identified by its id or by a placeholder', () => {
     const nameless = {
       ...h.container('x', null),
       name: '',
@@ -235,12 +235,12 @@ describe('containers', () => {
     expect(assess(adding({ ...nameless, id: '' })).verdict.reasons[0]?.text).toMatch(/^a container without a name/);
   });
 
-  test('names in any script are kept, and cannot steer the terminal', () => {
+  test('Unicode names are kept, and control sequences are removed', () => {
     const odd = { ...h.container('データ🐘\u001b[31m\n', null), health: 'unhealthy' as const };
     expect(assess(adding(odd)).verdict.reasons[0]?.text).toBe('データ🐘  runs, but its health check fails');
   });
 
-  test('three hundred containers, many of them in the same trouble, share a sentence', () => {
+  test('among 300 containers, those with the same problem share one reason', () => {
     const many = Array.from({ length: 300 }, (_, index) => ({
       ...h.container(`job${index}`, null),
       health: index < 120 ? ('unhealthy' as const) : ('healthy' as const),
@@ -252,7 +252,7 @@ describe('containers', () => {
     ]);
   });
 
-  test('what a container used is not shown as current once it is not sampled any more', () => {
+  test('resource usage is hidden once sampling fails', () => {
     const usage =
       (status: 'stale' | 'failed'): h.Modifier =>
       (snapshot) => ({
@@ -267,7 +267,7 @@ describe('containers', () => {
     expect(assess(usage('stale')).containers[0]?.memoryBytes).toBeGreaterThan(0);
   });
 
-  test('what a container used is not shown once it does not run', () => {
+  test('resource usage is hidden once the container stops', () => {
     const row = assess(h.stopped('backend')).containers.find((entry) => entry.service === 'backend');
     expect(row).toMatchObject({
       reading: 'absent',
@@ -280,11 +280,11 @@ describe('containers', () => {
   });
 });
 
-describe('tolerance holds what it says', () => {
-  // What the systems would do after the loss: whoever may follow does, so only the remaining votes are checked.
+describe('the reported tolerance is accurate', () => {
+  // Assumes that the surviving members follow the new leader, so only the remaining votes are checked.
   const systems = { etcd: ['etcd1', 'etcd2', 'etcd3'], sentinel: ['sentinel1', 'sentinel2', 'sentinel3'] } as const;
   test.each(['etcd', 'sentinel'] as const)(
-    '%s: any loss up to canLose keeps the votes, one more does not',
+    '%s: losing up to canLose members keeps the quorum, and one more loses it',
     (system) => {
       const canLose = assess()[system]?.quorum.canLose ?? 0;
       for (const first of systems[system]) {

@@ -14,11 +14,11 @@ import { within } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-/** The drill measures on its own; both look, and neither is exact to more than its rounds. */
+/** Allowed difference in ms. The drill and the observers measure independently, each only as precisely as it polls. */
 const agreeMs = 250;
 
-// The one night on which each leader dies, with everybody watching: what they tell must be one story.
-test('the leaders of all systems killed at once: measured, recorded, told as incidents, seen from outside, and whole again', async () => {
+// Kills every leader while all observers are running, and checks that their accounts agree.
+test('killing all leaders at once is measured, recorded, reported as incidents, confirmed by an external client and healed', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'paws-top-cascade-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const recorder = await startRecording();
@@ -75,7 +75,7 @@ function expectMeasured(report: DrillReport): void {
   expect(resultOf(report, 'redis').writes.durability).toMatch(/^asynchronous.*append/);
 }
 
-/** One for each system, with its cause, in the order of time, and with the drill's own times. */
+/** Expects one incident per system, in time order, with its cause and with times that match the drill's. */
 function expectIncidents(incidents: readonly Incident[], report: DrillReport): void {
   const injectedAt = Date.parse(report.injectedAt ?? '');
   const killed = report.target.split(', ');
@@ -90,7 +90,7 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport): v
       /^\w+ killed by drill cascade → [\d.]+ (s|ms) without a [\w ]+( → no acknowledged write lost)? → redundant after (\d+ min )?[\d.]+ s$/,
     );
     expect(incident.outageMs).toBe(incident.phases.writableMs);
-    expect(incident.lostMs).toBe(system === 'etcd' ? undefined : 0); // by the heartbeat
+    expect(incident.lostMs).toBe(system === 'etcd' ? undefined : 0); // measured by the heartbeat
     const { phases } = resultOf(report, system as 'etcd' | 'patroni' | 'redis');
     const differences = apart(incident, phases, from - injectedAt);
     process.stdout.write(`${system}: from ${from - injectedAt} ms, ${JSON.stringify(differences)}\n`);
@@ -101,7 +101,7 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport): v
   }
 }
 
-/** By how much the incident's phases are later than the drill's, both from the injection, ms. */
+/** Returns how much later each incident phase is than the drill's, both measured from the injection, in ms. */
 function apart({ phases }: Incident, drill: Phases, offset: number): Readonly<Record<string, number>> {
   const keys = ['detectedMs', 'electedMs', 'writableMs', 'redundantMs'] as const;
   return Object.fromEntries(keys.map((key) => [key, Math.round(Number(phases[key]) + offset - Number(drill[key]))]));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { lastingStack } from '../helpers/foreign-stack.ts';
 
-// Several clusters of each kind in one project: each has its verdict, and is broken by its name.
+// Several clusters of each system in one project. Each has its own verdict, and a drill targets it by name.
 
 const project = 'several';
 const database = (name: string, scope: string) =>
@@ -53,7 +53,7 @@ postgresql:
 const brief = ({ system, name, verdict }: { system: string; name: string; verdict: string }) =>
   `${system} ${name} ${verdict}`;
 
-test('each cluster has its verdict and tolerance, and the first one the keys that a single one has', async () => {
+test('each cluster has its own verdict and tolerance, and the first one also fills the top-level keys of the report', async () => {
   const report = await stack.told(
     ({ verdict, clusters = [] }) =>
       verdict.level === 'ok' && clusters.every((one) => !('canLose' in one) || one.canLose === 1),
@@ -77,7 +77,7 @@ test('each cluster has its verdict and tolerance, and the first one the keys tha
 test.each([
   ['users', 'patroni-leader-kill', /^users\d$/],
   ['cart', 'redis-master-kill', /^cart\d$/],
-])('%s is broken by its name: %s', async (cluster, drill, member) => {
+])('--cluster %s selects the target of the drill %s', async (cluster, drill, member) => {
   const argv = ['drill', drill, '--yes', '--json', '--project', project, '--cluster', cluster];
   const { stdout, code } = await runCli(argv, { timeoutMs: 150_000 });
   const report = JSON.parse(stdout);
@@ -86,7 +86,7 @@ test.each([
   expect(report.systems[0].leaderAfter).toMatch(member);
 });
 
-test('without a name nothing is broken', async () => {
+test('a drill without --cluster is refused when there are several clusters', async () => {
   const { stdout, code } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--project', project]);
   expect(code).toBe(2);
   expect(stdout).toContain('there are shop and users here');

@@ -12,7 +12,7 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 const one = healthySnapshot();
 const renamed = <T>(value: T): T =>
   JSON.parse(JSON.stringify(value).replaceAll('patroni', 'users').replaceAll('"scope":"paws"', '"scope":"users"'));
-/** The healthy stack with a second Patroni cluster, of which `change` has happened to the first. */
+/** Builds a stack with two Patroni clusters: that of `first`, and that of `second` renamed to "users". */
 const two = (first: Snapshot = one, second: Snapshot = one): Snapshot => ({
   ...first,
   containers: [
@@ -25,7 +25,7 @@ const two = (first: Snapshot = one, second: Snapshot = one): Snapshot => ({
   patroni: [...(first.patroni ?? []), ...renamed(second.patroni ?? [])],
 });
 
-test('each cluster has its part, and what is wrong with one says whose it is', () => {
+test('each cluster has its own report, and a reason names the cluster that it is about', () => {
   const well = report(two());
   expect(well.verdict).toEqual({ level: 'ok', reasons: [] });
   expect(well.clusters?.map(({ system, name }) => `${system} ${name}`)).toEqual(['patroni paws', 'patroni users']);
@@ -37,7 +37,7 @@ test('each cluster has its part, and what is wrong with one says whose it is', (
   );
 });
 
-test('one alone is as if there was no other', () => {
+test('selecting one cluster gives a report as if the others did not exist', () => {
   const users = report(onlyCluster(two(), 'users') ?? two());
   expect(users.clusters).toBeUndefined();
   expect(users.patroni?.members.map(({ name }) => name)).toEqual(['users1', 'users2', 'users3']);
@@ -46,7 +46,7 @@ test('one alone is as if there was no other', () => {
   expect(onlyCluster(two(), 'nobody')).toBeNull();
 });
 
-test('who means one cluster goes on when the others have gone', () => {
+test('selecting a cluster by name still works when it is the only one left', () => {
   const patroni = report(onlyCluster(one, 'paws') ?? two()).patroni;
   expect(patroni).toEqual(report(one).patroni);
   expect(onlyCluster(one, 'paws-redis-master')?.redis).toEqual(one.redis);
@@ -54,7 +54,7 @@ test('who means one cluster goes on when the others have gone', () => {
   expect(onlyCluster(one, '')).toBeNull();
 });
 
-test('the timeline says which cluster has lost its leader, and the other has kept its own', () => {
+test('timeline events name the cluster that lost its leader and leave the other cluster unaffected', () => {
   const before = eventsBetween(null, report(two()), 0).known;
   const after = report(two(one, having(one, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))));
   const events = eventsBetween(before, after, 1).events;
@@ -66,7 +66,7 @@ test('the timeline says which cluster has lost its leader, and the other has kep
     expect(signOf({ ...writes, id: 1, seenAt: 1, fact: { topic, value: 'no' } } as never).taken).toBe(false);
 });
 
-test('a client is told of the members of one cluster alone', async () => {
+test('a connection string lists the members of only one cluster', async () => {
   const access = (two().patroni ?? []).map(({ name, container, aliases }, index) => ({
     member: { name, container, aliases, system: 'patroni' as const },
     endpoint: null,
@@ -86,21 +86,21 @@ test('a client is told of the members of one cluster alone', async () => {
   ]);
 });
 
-test('that no write of ours is taken by one says nothing of the others', () => {
+test('a failing heartbeat in one cluster does not affect the other clusters', () => {
   const leader = report(one).patroni?.leader ?? '';
   const since = one.at - 60_000;
   const { clusters } = report({ ...two(), heartbeat: { patroni: { member: leader, since, why: null } } });
   expect(clusters?.map(({ name, verdict }) => `${name} ${verdict}`)).toEqual(['paws down', 'users ok']);
 });
 
-test('several of one kind stand in the way of what concerns them alone', () => {
+test('a cluster name is required only for operations on the system that has several clusters', () => {
   const told = report(two());
   expect(whichCluster(told)).toMatch(/^there are paws and users here/);
   expect(whichCluster(told, ['patroni'])).toBe(whichCluster(told));
   expect(whichCluster(told, ['redis'])).toBeNull();
 });
 
-test('what members say of their scope counts before what was read of their configuration', () => {
+test('the scope that members report takes precedence over the scope in their configuration', () => {
   const as = (...clusters: readonly string[]) =>
     report({ ...one, patroni: (one.patroni ?? []).map((node, at) => ({ ...node, cluster: clusters[at] ?? 'paws' })) });
   expect(as('@SCOPE@', 'paws').clusters).toBeUndefined();

@@ -10,7 +10,7 @@ const row = (service: string) => {
   return found;
 };
 
-test("that a member's container is gone is its system's and brings things about; that it is back mends them", () => {
+test("a member's container going down is marked as a cause in its system, and coming back is not", () => {
   const patroni1 = row('patroni1');
   const told = (action: string, attributes = {}) =>
     containerMoment(patroni1, { containerId: patroni1.id, action, attributes });

@@ -20,7 +20,7 @@ describe("the engine's events", () => {
     ['network-connect', {}, 'good', 'redis1 is on its network again'],
     ['health_status: healthy', {}, 'good', 'redis1 healthy'],
     ['health_status: unhealthy', {}, 'bad', 'redis1 unhealthy'],
-  ])('%s %o is told as %s: %s', (action, attributes, level, text) => {
+  ])('%s %o is logged as %s: %s', (action, attributes, level, text) => {
     expect(moment(action, attributes)).toMatchObject({ source: 'docker', subject: 'redis1', level, text });
   });
 
@@ -29,37 +29,40 @@ describe("the engine's events", () => {
     ['network-disconnect', 'shared', 'bad', 'redis1 taken off its network'],
     ['network-connect', 'debug', 'info', 'redis1 on network debug'],
     ['network-disconnect', 'debug', 'info', 'redis1 off network debug'],
-  ])('%s of %s is told as %s: %s', (action, name, level, text) => {
+  ])('%s of %s is logged as %s: %s', (action, name, level, text) => {
     const made = { ...redis1, network: 'shared' };
     const told = containerMoment(made, { containerId: redis1.id, action, attributes: { name } });
     expect(told).toMatchObject({ level, text });
   });
 
-  test('a start of another container under the name is one that was made anew', () => {
+  test('a start of a different container with the same name is logged as recreated', () => {
     expect(moment('start', {}, 'another')?.text).toBe('redis1 recreated');
   });
 
   test.each(['kill', 'create', 'rename', 'restart', 'health_status: starting', 'die'])(
-    '%s, alone, tells too little',
+    '%s without attributes is not logged',
     (action) => {
       expect(moment(action)).toBeNull();
     },
   );
 
-  test.each(['start', 'unpause'])('%s answers how the container is, and that its health begins anew', (action) => {
-    const topic = `container.${redis1.name}`;
-    expect(moment('die', { exitCode: '137' })?.fact).toEqual({ topic, value: 'exited 137' });
-    expect(moment(action)).toMatchObject({
-      fact: { topic, value: 'running' },
-      implies: expect.arrayContaining([{ topic: `health.${redis1.name}`, value: 'starting' }]),
-    });
-  });
+  test.each(['start', 'unpause'])(
+    '%s sets the container state to running and resets its health to starting',
+    (action) => {
+      const topic = `container.${redis1.name}`;
+      expect(moment('die', { exitCode: '137' })?.fact).toEqual({ topic, value: 'exited 137' });
+      expect(moment(action)).toMatchObject({
+        fact: { topic, value: 'running' },
+        implies: expect.arrayContaining([{ topic: `health.${redis1.name}`, value: 'starting' }]),
+      });
+    },
+  );
 });
 
 test.each([
   ['removed and made anew', [[redis1], [], [{ ...redis1, id: 'another' }]]],
   ['back, and nobody saw it away', [[redis1], [{ ...redis1, startedAt: (redis1.startedAt ?? 0) + 9_000 }]]],
-] as const)('one that was killed, is %s, and is killed again, has died twice', (_, seen) => {
+] as const)('a container that is killed, is %s, and is killed again logs two deaths', (_, seen) => {
   const log = createEventLog();
   const killed = { at: 0, ...(moment('die', { exitCode: '137' }) ?? expect.fail('told nothing')) };
   log.add([killed], 1_000);

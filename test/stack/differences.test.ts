@@ -7,7 +7,7 @@ import * as h from '../helpers/snapshots.ts';
 
 const healthy = h.healthySnapshot();
 const of = (...modifiers: h.Modifier[]): Report => report(h.having(healthy, ...modifiers));
-/** What happens with the last of several reports. */
+/** Returns the events produced by the last of several reports. */
 function between(...reports: readonly (Report | null)[]) {
   let last: ReturnType<typeof eventsBetween> | null = null;
   for (const next of reports) if (next !== null) last = eventsBetween(last?.known ?? null, next, 7);
@@ -15,7 +15,7 @@ function between(...reports: readonly (Report | null)[]) {
 }
 const told = (...reports: readonly (Report | null)[]) =>
   between(...reports).map((event) => `${event.level} ${event.source}: ${event.text}`);
-/** What is told of a change, without the verdict's own line. */
+/** Returns the events for a change, without the verdict events. */
 const change = (...modifiers: h.Modifier[]) =>
   told(of(), of(...modifiers)).filter((text) => !text.includes('paws-top:'));
 const mended = (...modifiers: h.Modifier[]) =>
@@ -23,14 +23,14 @@ const mended = (...modifiers: h.Modifier[]) =>
 const patroniAll = (modify: Parameters<typeof h.claiming<'patroni'>>[2]) =>
   ['patroni1', 'patroni2', 'patroni3'].map((name) => h.claiming('patroni', name, modify));
 
-test('of the first report only that watching has begun', () => {
+test('the first report produces only a "watching" event', () => {
   expect(between(null, of())).toEqual([
     { at: 7, source: 'paws-top', subject: null, level: 'info', text: 'watching paws: ok, 13 containers' },
   ]);
   expect(told(null, of(h.stopped('redis2')))).toEqual(['warning paws-top: watching paws: degraded, 13 containers']);
 });
 
-test('nothing is told when nothing happened', () => {
+test('no events are produced when nothing changed', () => {
   expect(between(of(), of())).toEqual([]);
   const later = report({ ...healthy, at: healthy.at + 400 });
   expect(between(of(), later)).toEqual([]);
@@ -64,13 +64,13 @@ describe('containers', () => {
     expect(change(modifier)).toEqual(events);
   });
 
-  test('our clock set back or forward restarts nothing', () => {
+  test('setting the system clock back or forward is not reported as a restart', () => {
     const set = report({ ...healthy, at: healthy.at - 3_600_000 });
     expect(told(of(), set).join()).not.toContain('restarted');
     expect(told(set, of()).join()).not.toContain('restarted');
   });
 
-  test('and back again', () => {
+  test('recoveries are reported', () => {
     expect(mended(backend({ state: 'exited', exitCode: 137 }))).toEqual(['good docker: backend started']);
     expect(mended(backend({ state: 'paused' }))).toEqual(['good docker: backend resumed']);
     expect(mended(backend({ health: 'starting' }))).toEqual(['good docker: backend healthy']);
@@ -78,7 +78,7 @@ describe('containers', () => {
 });
 
 describe('members', () => {
-  test('a stopped one is told of once, by its container', () => {
+  test('a stopped member is reported once, by its container event', () => {
     expect(change(h.stopped('patroni3'))).toEqual(['bad docker: patroni3 killed (exit 137)']);
     expect(mended(h.stopped('patroni3'))).toEqual([
       'good docker: patroni3 started',
@@ -88,26 +88,26 @@ describe('members', () => {
     ]);
   });
 
-  test('one that hangs is told of when it has failed, not while it is late', () => {
+  test('a hung member is reported once its probe has failed, not while it is only late', () => {
     expect(change(h.silent('redis2', 2000))).toEqual([]);
     expect(change(h.silent('redis2'))).toEqual(['bad redis: redis2 does not answer: no answer within 1000 ms']);
     expect(mended(h.silent('redis2'))).toEqual(['good redis: redis2 answers again']);
   });
 
-  test('one that was never read answers for the first time', () => {
+  test('the first response of a new member is reported', () => {
     expect(mended(h.starting('sentinel3'))).toContain('good sentinel: sentinel3 answers');
   });
 });
 
 describe('etcd', () => {
-  test('a new leader and its term', () => {
+  test('reports a new leader with its term', () => {
     const elected = ['etcd1', 'etcd3'].map((name) =>
       h.claiming('etcd', name, () => ({ leaderId: h.etcdId('etcd1'), term: 5 })),
     );
     expect(change(h.stopped('etcd2'), ...elected)).toContain('info etcd: etcd1 leads · term 4→5');
   });
 
-  test('quorum lost and back', () => {
+  test('reports the loss and recovery of the quorum', () => {
     const lost = [h.stopped('etcd1'), h.stopped('etcd3'), h.leaderless('etcd2')];
     expect(change(...lost)).toEqual(expect.arrayContaining(['bad etcd: quorum lost · 0/3', 'bad etcd: no leader']));
     expect(mended(...lost)).toEqual(
@@ -115,7 +115,7 @@ describe('etcd', () => {
     );
   });
 
-  test('a term that rises under the same leader, and alarms', () => {
+  test('reports a new term under the same leader, and raised and cleared alarms', () => {
     const voted = ['etcd1', 'etcd2', 'etcd3'].map((name) => h.claiming('etcd', name, () => ({ term: 6 })));
     expect(change(...voted)).toEqual(['info etcd: term 4→6']);
     const full = h.claiming('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] }));
@@ -125,7 +125,7 @@ describe('etcd', () => {
 });
 
 describe('patroni', () => {
-  test('no leader, then another on the next timeline', () => {
+  test('reports the loss of the leader, then a new leader on the next timeline', () => {
     expect(change(h.noLeader)).toEqual(expect.arrayContaining(['bad patroni: no leader', 'bad patroni: not writable']));
     const next = report(h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni3'], timeline: 8 }));
     expect(told(of(h.noLeader), next)).toEqual(
@@ -139,7 +139,7 @@ describe('patroni', () => {
     );
   });
 
-  test('a sync standby that is lost', () => {
+  test('reports the loss and return of the sync standby', () => {
     const none = patroniAll((claim) => ({
       syncStandby: false,
       cluster: claim.cluster && {
@@ -151,7 +151,7 @@ describe('patroni', () => {
     expect(mended(...none)).toContain('info patroni: sync standby patroni1');
   });
 
-  test('a pause, a stream that ends, a restart that is due', () => {
+  test('reports a pause, a replica that stops streaming, and a pending restart', () => {
     const pause = h.claiming('patroni', 'patroni2', () => ({ paused: true }));
     expect(change(pause)).toEqual(['warning patroni: paused: no automatic failover']);
     expect(mended(pause)).toEqual(['good patroni: resumed']);
@@ -167,26 +167,26 @@ describe('patroni', () => {
 describe('redis and its Sentinels', () => {
   const isMaster = (): Partial<RedisClaim> => ({ role: 'master', masterAddress: null, link: null });
 
-  test('the master is lost, and another takes over', () => {
+  test('reports the loss of the master and the new master', () => {
     expect(change(h.stopped('redis1'))).toEqual(['bad docker: redis1 killed (exit 137)', 'bad redis: no master']);
     const next = report(h.having(h.healthySnapshot({}, { redisMaster: 'redis3' })));
     expect(told(of(), next)).toContain('info redis: redis3 is master (was redis1)');
     expect(told(of(h.stopped('redis1')), next)).toContain('info redis: redis3 is master');
   });
 
-  test('two masters, and one again', () => {
+  test('reports a split brain with two masters, and its end', () => {
     const split = h.claiming('redis', 'redis3', isMaster);
     expect(change(split)).toEqual(['bad redis: redis1 and redis3 are both master']);
     expect(mended(split)).toEqual(['good redis: one master again: redis1']);
   });
 
-  test('a link that breaks', () => {
+  test('reports a replication link going down and up', () => {
     const cut = h.claiming('redis', 'redis2', () => ({ link: 'down' }));
     expect(change(cut)).toEqual(['warning redis: redis2 lost its link to the master']);
     expect(mended(cut)).toEqual(['good redis: redis2 is linked again']);
   });
 
-  test('opinions, agreement and their end', () => {
+  test('reports s_down and o_down being set and cleared', () => {
     const opinion = (name: string, odown: boolean) =>
       h.claiming('sentinel', name, (claim) => ({
         masters: claim.masters.map((master) => ({ ...master, sdown: true, odown })),
@@ -202,7 +202,7 @@ describe('redis and its Sentinels', () => {
     ]);
   });
 
-  test('disagreement, TILT and a lost majority', () => {
+  test('reports disagreement between Sentinels, TILT mode and a lost majority', () => {
     const other = h.claiming('sentinel', 'sentinel3', (claim) => ({
       masters: claim.masters.map((master) => ({ ...master, address: h.redisAddress('redis2') })),
     }));
@@ -220,10 +220,10 @@ describe('redis and its Sentinels', () => {
   });
 });
 
-describe('while it is unknown', () => {
+describe("while a system's state is unknown", () => {
   const everybody = (system: string) => [1, 2, 3].map((number) => h.silent(`${system}${number}`));
   test.each(['etcd', 'patroni', 'redis', 'sentinel'])(
-    '%s: silence is no loss of a leader, and its end no gain',
+    '%s: no leader change is reported when all members stop responding or respond again',
     (system) => {
       const silent = of(...everybody(system));
       expect(told(of(), silent).filter((text) => !/does not answer|paws-top/.test(text))).toEqual([]);
@@ -231,7 +231,7 @@ describe('while it is unknown', () => {
     },
   );
 
-  test('what changed meanwhile is told afterwards, against what was known last', () => {
+  test('changes are reported afterwards, relative to the last known state', () => {
     const [first, second] = [of(...everybody('patroni')), of(...everybody('patroni'))];
     expect(told(of(), first, second)).toEqual([]);
     const next = report(h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'], timeline: 8 }));
@@ -243,7 +243,7 @@ describe('while it is unknown', () => {
     );
   });
 
-  test('a moment in which nobody can tell whether the leader is writable is no event, a new answer is', () => {
+  test('briefly unknown writability produces no event, but a changed value does', () => {
     const unsure = () => of(h.postgres('patroni2', { replication: [] }));
     const [first, second] = [unsure(), unsure()];
     expect(first.patroni?.writable).toBeNull();
@@ -254,13 +254,13 @@ describe('while it is unknown', () => {
     expect(writable(readOnly, second, of())).toEqual(['good patroni: patroni2 is writable']);
   });
 
-  test('some stopped and the rest silent is not known either', () => {
+  test('the state is also unknown when some members are stopped and the rest are unresponsive', () => {
     const silent = of(h.stopped('etcd1'), h.silent('etcd2'), h.silent('etcd3'));
     expect(silent.etcd).toMatchObject({ verdict: 'degraded', leader: null });
     expect(told(of(), silent).join()).not.toContain('no leader');
   });
 
-  test('Sentinels that were too few do not fail over again because they fell silent', () => {
+  test('Sentinels without a majority are not reported as recovered when they stop responding', () => {
     const few = of(h.stopped('sentinel1'), h.stopped('sentinel2'));
     const silent = of(...everybody('sentinel'));
     expect(told(few, silent).join()).not.toContain('can fail over');
@@ -268,7 +268,7 @@ describe('while it is unknown', () => {
   });
 });
 
-test('a master of a moment ago and its successor are not two', () => {
+test('a stale reading of the old master is not reported as a split brain with the new master', () => {
   const before = h.having(healthy, h.stopped('redis1'));
   const after = h.having(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
   const redis1Before = after.redis?.map((row) =>
@@ -283,7 +283,7 @@ describe('the verdict', () => {
       fact?.topic.startsWith('verdict') ? [{ text, ...fact, whole }] : [],
     );
 
-  test('changes last, in one line where one system is the reason', () => {
+  test('a verdict change comes last, as one event if one system caused it', () => {
     expect(between(of(), of(h.stopped('redis2'))).at(-1)).toEqual({
       at: 7,
       source: 'paws-top',
@@ -298,7 +298,7 @@ describe('the verdict', () => {
     expect(told(of(h.stopped('redis2')), of()).at(-1)).toBe('good paws-top: redis degraded → ok: redundant again');
   });
 
-  test('of several systems at once: a line each, and one for the whole that repeats no reason', () => {
+  test('a change in several systems gives one event each, and an overall event that repeats no reason', () => {
     const broken = of(h.stopped('redis2'), h.stopped('etcd3'));
     expect(verdicts(of(), broken)).toEqual([
       {
@@ -317,7 +317,7 @@ describe('the verdict', () => {
     ]);
   });
 
-  test('of a system that mends before another the whole is told only where that changes, with what is left', () => {
+  test('when one system recovers first, the overall verdict is reported only if it changes, with the remaining reason', () => {
     const [both, one] = [of(h.stopped('redis2'), h.stopped('etcd3')), of(h.stopped('etcd3'))];
     expect(verdicts(both, one).map(({ text }) => text)).toEqual(['redis degraded → ok: redundant again']);
     const worse = of(h.stopped('etcd1'), h.stopped('etcd2'), h.stopped('redis2'));
@@ -325,7 +325,7 @@ describe('the verdict', () => {
     expect(better.at(-1)).toMatchObject({ whole: 'degraded', text: expect.stringMatching(/^down → degraded: redis2/) });
   });
 
-  test('one that leaves the stack while it is not well is told of, and ends its incident; a healthy one just goes', () => {
+  test('removing an unhealthy system is reported and ends its incident, and removing a healthy one is not reported', () => {
     const gone = of((snapshot) => ({ ...snapshot, sentinel: null }));
     const text = 'sentinel is no longer part of the stack';
     const left = { topic: 'verdict.sentinel', value: null, whole: 'ok', text };
@@ -333,7 +333,7 @@ describe('the verdict', () => {
     expect(verdicts(of(), gone)).toEqual([]);
   });
 
-  test('of what nobody could look at meanwhile is told against what was known last', () => {
+  test('changes while the engine was unreachable are reported afterwards, relative to the last known state', () => {
     const [first, second] = [of(h.engineLost(5_000)), of(h.stopped('redis2'), h.engineLost(5_000))];
     expect(verdicts(of(), first).map(({ topic }) => topic)).toEqual(['verdict.engine']);
     expect(verdicts(of(), first, second)).toEqual([]);
@@ -345,13 +345,13 @@ describe('the verdict', () => {
   });
 });
 
-test('the engine goes and comes back, in a line each', () => {
+test('losing and regaining the engine produce one event each', () => {
   const lost = told(of(), of(h.engineLost(500)));
   expect(lost).toEqual(['bad docker: engine lost: cannot connect to the Docker daemon']);
   expect(told(of(h.engineLost(500)), of())).toEqual(['good docker: engine answers again']);
 });
 
-test('no sentence is told twice for one change, whatever breaks', () => {
+test('no failure produces the same event text twice', () => {
   const breaks = healthy.containers
     .filter((box) => box.role !== 'backend')
     .flatMap((box) => [h.stopped, h.paused, h.silent, h.missing].map((how) => how(box.service ?? '')));

@@ -21,9 +21,9 @@ import { stackEnvironment } from '../helpers/stack-environment.ts';
 import { withMeans } from '../helpers/stack-means.ts';
 import { within } from '../helpers/within.ts';
 
-/** A second stack beside the first. */
+/** The environment of a second stack that runs next to the first. */
 const beside = stackEnvironment('172.26', 26_000);
-/** A third that cannot start. */
+/** Options for a third stack, which cannot start because of a port conflict. */
 const third = {
   env: { ...beside, PAWS_SUBNET_PREFIX: '172.30', PAWS_REDIS1_PORT: '6379' },
   timeoutMs: 60_000,
@@ -36,7 +36,7 @@ const backendPort = Number(process.env.PAWS_BACKEND_PORT ?? 8080);
 beforeAll(async () => {
   await ensureStack();
   engine = await connectEngine({ host: null, env: process.env });
-  await forget(); // an earlier run that was cut short
+  await forget(); // clean up after an interrupted earlier run
 });
 afterAll(async () => {
   engine.close();
@@ -63,7 +63,7 @@ const read = (port: number, id: string) =>
     ).once('error', reject);
   });
 
-/** What a client has written, by whoever leads; told to nobody but those two. */
+/** Writes a marker value directly to the current PostgreSQL leader and Redis master. */
 async function write(word: string): Promise<void> {
   const { postgres, redis } = await inWhoLeads();
   await postgres(
@@ -115,7 +115,7 @@ async function upTo(profile: string): Promise<number> {
   return ms;
 }
 
-/** First without those who held the data last, then with everybody; each is healthy, writable, and has all of it. */
+/** Starts the minimal profile, without the last leaders, then the full one. Each must be healthy with no data loss. */
 async function survives(words: string[]): Promise<void> {
   await upTo('minimal');
   expect(await okReport()).toMatchObject({ profile: 'minimal' });
@@ -129,8 +129,10 @@ async function survives(words: string[]): Promise<void> {
   expect(await written()).toEqual({ postgres: all, redis: all });
 }
 
-test('after a crash the smallest profile has what those wrote that it has not got', { timeout: 400_000 }, async () => {
-  await forget(); // a first try
+test('after a crash, the minimal profile has the data written by members that are not part of it', {
+  timeout: 400_000,
+}, async () => {
+  await forget(); // clean up in case this is a retry
   await write('0-before');
   const core = await Promise.all([containerOf('patroni1'), containerOf('redis1')]);
   await Promise.all(core.map((container) => container.stop()));
@@ -144,7 +146,7 @@ test('after a crash the smallest profile has what those wrote that it has not go
   await survives(['0-before', '1-without']);
 });
 
-test('down and up again, with the leaders elsewhere: everything that was written', { timeout: 400_000 }, async () => {
+test('no data is lost by down and up when the leaders are on other members', { timeout: 400_000 }, async () => {
   await withMeans((means) =>
     moveLeadership({
       means,
@@ -157,7 +159,7 @@ test('down and up again, with the leaders elsewhere: everything that was written
   const student = await enrol(backendPort, 'Grace');
   await write('2-last');
   const before = (await written()).postgres;
-  // Somebody else has made the stack: nobody but its containers has the passwords.
+  // Simulate a stack created by another user: only its containers have the passwords.
   await rm(secretsFile(process.env, project));
   const { code, stderr } = await runCli(['down', ...ours], { timeoutMs: 120_000 });
   expect(stderr).toContain('leaders: 2 moved');
@@ -167,13 +169,13 @@ test('down and up again, with the leaders elsewhere: everything that was written
   expect(await eventually(() => read(backendPort, student.id), 10_000)).toMatchObject({ name: 'Grace' });
 });
 
-test('up on what is up takes seconds', async () => {
+test('up on a running stack takes only seconds', async () => {
   const { code, ms } = await runCli(['up', 'full', ...ours], { timeoutMs: 60_000 });
   expect(code).toBe(0);
   within(ms, 15_000);
 });
 
-test('the backend profile is whole by itself, a second stack beside the first', async () => {
+test('the backend profile works on its own, as a second stack next to the first', async () => {
   const { code, stderr } = await other('up', 'backend');
   expect(stderr).toContain('pawstest (backend) is up');
   expect(code).toBe(0);
@@ -191,7 +193,7 @@ test('the backend profile is whole by itself, a second stack beside the first', 
   expect(await read(26_000, student.id)).toMatchObject({ name: 'Ada' });
 });
 
-test('a port that is taken is told with the variable that moves it, before anything starts', async () => {
+test('a port conflict is reported before anything starts, with the variable that changes the port', async () => {
   const { code, stderr } = await runCli(['up', 'minimal', '--project', 'pawsthird'], third);
   expect(code).toBe(1);
   expect(stderr).toMatch(/port 6379 \(redis1\) is taken by container paws-redis1-1; set PAWS_REDIS1_PORT=\d+/);

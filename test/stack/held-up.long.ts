@@ -3,13 +3,13 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { inside, sql } from '../helpers/drill.ts';
 import { containerOf, ensureStack, eventually, healthy, status } from '../helpers/stack.ts';
 
-// What others have reported of such stacks: every member answers and has its role, and no client gets a write through.
+// Failures reported from real stacks: every member responds and has its role, yet no client can write.
 
 beforeAll(ensureStack);
 
 const toldWithinMs = 15_000;
 
-/** Waits until `status` gives a reason like this, and returns its level with that of the whole. */
+/** Waits until `status` reports a matching reason, and returns its level and the overall verdict. */
 const told = (text: RegExp) =>
   eventually(async () => {
     const { verdict } = (await status()).report;
@@ -18,7 +18,7 @@ const told = (text: RegExp) =>
     return { level: reason.level, verdict: verdict.level };
   }, toldWithinMs);
 
-/** A psql session that is fed these statements and stays open for the length of the test. */
+/** Opens a psql session that runs these statements and stays open until the test ends. */
 async function session(service: string, statements: string): Promise<void> {
   const { id } = await containerOf(service);
   const psql = 'PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD exec psql -q -h 127.0.0.1 -U postgres -d paws';
@@ -27,7 +27,7 @@ async function session(service: string, statements: string): Promise<void> {
   onTestFinished(() => void child.stdin.end());
 }
 
-test('a queue behind a forgotten transaction: who waits, since when, and who is in the way', async () => {
+test('a lock queue behind an idle transaction is reported with its waiters, wait time and blocker', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
   const end = `select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'held-%'`;
   onTestFinished(async () => {
@@ -49,7 +49,7 @@ test('a queue behind a forgotten transaction: who waits, since when, and who is 
   ).toEqual({ level: 'degraded', verdict: 'degraded' });
 }, 90_000);
 
-test('a sync standby that streams and confirms nothing: commits hang, and that is down', async () => {
+test('the verdict is down when commits hang on a sync standby that streams but acknowledges nothing', async () => {
   const sync = (await status()).report.patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
   const pid = await sql(sync, 'select pid from pg_stat_wal_receiver');
   onTestFinished(async () => {
@@ -63,11 +63,11 @@ test('a sync standby that streams and confirms nothing: commits hang, and that i
   expect((await status()).report.patroni?.writable).toBe(false);
 }, 120_000);
 
-test('a Redis master that refuses every write, since its last snapshot failed', async () => {
+test('the verdict is down when the Redis master rejects writes because its last snapshot failed', async () => {
   const { redis, sentinel } = (await status()).report;
   const master = redis?.master ?? '';
   const cli = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli';
-  // The Sentinels take the refused PING for a death, and would have replaced it before anybody could look.
+  // The Sentinels treat the rejected PING as a failure, and would otherwise fail over before the test could check.
   const patient = async (ms: number) => {
     for (const { name } of sentinel?.members ?? []) {
       await inside(name, `${cli} -p 26379 sentinel set ${redis?.masterName} down-after-milliseconds ${ms}`);

@@ -5,7 +5,7 @@ import { incidentBrief, incidentText } from '../../source/stack/incident-text.ts
 import { type Incident, incidentsAfter, incidentsOf } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 
-/** Events in the order in which they are learnt; `at` in seconds. */
+/** Builds a log from events in arrival order; `at` is in seconds. */
 const logOf = (...said: readonly (Partial<StackEvent> & { readonly at: number })[]): StackEvent[] =>
   said.map((one, index) =>
     eventOf({ id: index + 1, ...one, at: one.at * 1_000, seenAt: (one.seenAt ?? one.at) * 1_000 }),
@@ -55,7 +55,7 @@ const leaderKill = logOf(
 describe('a killed leader', () => {
   const [incident, ...others] = incidentsOf(leaderKill) as [Incident];
 
-  test('is one incident, from the kill by its own clock until the verdict is ok', () => {
+  test("is one incident, from the engine's timestamp of the kill until the verdict is ok", () => {
     expect(others).toEqual([]);
     expect(incident).toMatchObject({
       system: 'patroni',
@@ -70,19 +70,19 @@ describe('a killed leader', () => {
     expect(incident.events).toEqual(leaderKill.map(({ id }) => id));
   });
 
-  test('has its phases from there', () => {
+  test('has phases measured from the kill', () => {
     expect(incident.phases).toEqual({ detectedMs: 20_500, electedMs: 20_700, writableMs: 20_800, redundantMs: 31_200 });
     expect(incident.outageMs).toBe(20_800);
   });
 
-  test('reads as a sentence, and shorter', () => {
+  test('is formatted as a full sentence and in a brief form', () => {
     expect(incidentText(incident)).toBe(
       'patroni1 killed by drill patroni-leader-kill → 20.8 s without a writable primary → redundant after 31.2 s',
     );
     expect(incidentBrief(incident)).toBe('patroni1 killed · 20.8 s out · ok after 31.2 s');
   });
 
-  test('says while it goes on what is missing', () => {
+  test('states what has not recovered while it is ongoing', () => {
     const during = incidentsOf(leaderKill.slice(0, 5))[0] as Incident;
     expect(during).toMatchObject({ to: null, outageSince: 100_000, open: ['patroni'] });
     expect(incidentText(during)).toMatch(/ → no writable primary since \d\d:\d\d:\d\d$/);
@@ -92,7 +92,7 @@ describe('a killed leader', () => {
   });
 });
 
-test('what is learnt late but was earlier is where it began, and the phases move with it', () => {
+test('an earlier event that arrives late moves the start of the incident and shifts its phases', () => {
   const [incident] = incidentsOf(
     logOf(
       fact('redis', 'redis.master', null, 50),
@@ -104,11 +104,11 @@ test('what is learnt late but was earlier is where it began, and the phases move
     ),
   );
   expect(incident).toMatchObject({ from: 49_900, cause: { text: 'redis1 killed', by: null }, outageMs: 2_500 });
-  // No Sentinel told of an election: the replica's own word stands in.
+  // No Sentinel reported an election, so the replica's own report of its promotion is used instead.
   expect(incident?.phases).toEqual({ detectedMs: 2_100, electedMs: 2_500, writableMs: 2_500, redundantMs: 10_100 });
 });
 
-test('with Redis the Sentinels have to be well again too, and are no incident of their own', () => {
+test('a Redis incident lasts until the Sentinels are healthy too, and they get no incident of their own', () => {
   const log = logOf(
     killed('redis1', 'redis', 10),
     fact('redis', 'redis.master', null, 10),
@@ -125,7 +125,7 @@ test('with Redis the Sentinels have to be well again too, and are no incident of
   ]);
 });
 
-test('what leaves the stack is not waited for, on its own or with Redis', () => {
+test('an incident does not wait for Sentinels that were removed from the stack', () => {
   const removal = logOf(verdict('sentinel', 'down', 10), verdict('sentinel', null, 12));
   expect(incidentsOf(removal)).toMatchObject([{ system: 'sentinel', to: 12_000, open: [] }]);
   const failover = [verdict('redis', 'down', 10), verdict('sentinel', 'degraded', 11), verdict('redis', 'ok', 20)];
@@ -134,7 +134,7 @@ test('what leaves the stack is not waited for, on its own or with Redis', () => 
   ]);
 });
 
-test('a Sentinel that is killed meanwhile is an incident of its own', () => {
+test('a Sentinel that is killed during a Redis incident gets its own incident', () => {
   const log = logOf(
     killed('redis1', 'redis', 10),
     verdict('redis', 'down', 10),
@@ -149,7 +149,7 @@ test('a Sentinel that is killed meanwhile is an incident of its own', () => {
   ]);
 });
 
-test('a Sentinel that is killed while Redis waits for the Sentinels anyhow leaves nothing open', () => {
+test('a Sentinel that is killed while a Redis incident already waits for the Sentinels leaves no incident open', () => {
   const log = logOf(
     killed('redis1', 'redis', 10),
     verdict('redis', 'down', 10),
@@ -162,8 +162,8 @@ test('a Sentinel that is killed while Redis waits for the Sentinels anyhow leave
   expect(incidentsOf(log).map(({ system, to }) => [system, to])).toEqual([['redis', 21_000]]);
 });
 
-describe('several at once', () => {
-  test('have each their own cause, in the order of their beginnings', () => {
+describe('simultaneous incidents', () => {
+  test('each have their own cause and are sorted by start time', () => {
     const log = logOf(
       { ...killed('etcd2', 'etcd', 10.05), seenAt: 10.1 },
       { ...killed('patroni1', 'patroni', 10), seenAt: 10.1 },
@@ -186,14 +186,14 @@ describe('several at once', () => {
     verdict('patroni', 'down', 11),
   ] as const;
 
-  test('one that another drags along names that', () => {
+  test('an incident caused by a failed dependency names that dependency', () => {
     expect(incidentsOf(logOf(...dragged))[1]).toMatchObject({
       system: 'patroni',
       cause: { text: 'etcd has no leader: etcd2 killed', by: 'drill etcd-quorum-loss', system: 'etcd' },
     });
   });
 
-  test('unless it has trouble of its own, which is told a moment later', () => {
+  test('a cause in the system itself that arrives a moment later replaces the dependency', () => {
     expect(incidentsOf(logOf(...dragged, killed('patroni1', 'patroni', 11.2)))[1]?.cause).toEqual({
       text: 'patroni1 killed',
       by: null,
@@ -203,7 +203,7 @@ describe('several at once', () => {
   test.each([
     ['it is dragged along', dragged.slice(0, 3), {}],
     ['writes were acknowledged after its cause', [killed('patroni3', 'patroni', 10)], { source: 'paws-top' }],
-  ] as const)('an outage is not dated back to the first sign where %s', (_, before, teller) => {
+  ] as const)('an outage is not backdated to the first symptom when %s', (_, before, teller) => {
     const log = logOf(
       ...before,
       verdict('patroni', 'degraded', 10.1),
@@ -254,16 +254,16 @@ describe('the start of an outage', () => {
   });
 });
 
-describe('what is planned', () => {
+describe('a planned action', () => {
   const asked = { at: 10, source: 'paws-top', subject: null, level: 'warning', mark: 'cause' } as const;
 
-  test('is no incident where nothing was not ok', () => {
+  test('is not an incident if every verdict stays ok', () => {
     expect(
       incidentsOf(logOf({ ...asked, text: 'switch over patroni2', system: 'patroni', by: 'action switch over' })),
     ).toEqual([]);
   });
 
-  test('says so where something was', () => {
+  test('is labelled as planned if it causes an incident', () => {
     const log = logOf(
       { ...asked, text: 'switch over patroni2', system: 'patroni', by: 'action switch over patroni2' },
       fact('patroni', 'patroni.writable', 'no', 11),
@@ -276,7 +276,7 @@ describe('what is planned', () => {
     ]);
   });
 
-  test('is found where it is about no system in particular', () => {
+  test('is used as the cause even if it concerns no particular system', () => {
     const log = logOf(
       { ...asked, text: 'change of profile to minimal', system: null, by: 'action change of profile to minimal' },
       verdict('redis', 'degraded', 15),
@@ -287,7 +287,7 @@ describe('what is planned', () => {
   test.each([
     ['on a member', { subject: 'patroni2', system: 'patroni' }, 'back up patroni2', 'back up patroni2: 3 MB'],
     ['about no system', { system: null }, 'change of profile to full', 'change of profile to full is over'],
-  ] as const)('%s, and done by then, is not why something breaks later', (_, about, first, last) => {
+  ] as const)('%s that has already finished is not the cause of a later failure', (_, about, first, last) => {
     const log = logOf(
       { ...asked, ...about, text: first, by: `action ${first}` },
       { ...about, at: 11, source: 'paws-top', text: last },
@@ -303,7 +303,7 @@ describe('what is planned', () => {
   });
 });
 
-test('a part that stays writable was without nobody', () => {
+test('a system that stays writable has no downtime', () => {
   const [incident] = incidentsOf(
     logOf(killed('etcd3', 'etcd', 10), verdict('etcd', 'degraded', 10), verdict('etcd', 'ok', 25)),
   );
@@ -311,14 +311,14 @@ test('a part that stays writable was without nobody', () => {
   expect(incidentText(incident as Incident)).toBe('etcd3 killed → redundant after 15 s');
 });
 
-test('where no cause is known, what was seen first stands for it', () => {
+test('the first symptom is shown when no cause is known', () => {
   const silent = { at: 10, source: 'redis', subject: 'redis2', level: 'bad', text: 'redis2 does not answer' } as const;
   const [incident] = incidentsOf(logOf(silent, verdict('redis', 'degraded', 10), verdict('redis', 'ok', 12)));
   expect(incident?.cause).toBeNull();
   expect(incidentText(incident as Incident)).toBe('redis2 does not answer → redundant after 2 s');
 });
 
-test('while nobody can look, that is the only incident', () => {
+test('while the engine is unreachable, its incident is the only one', () => {
   const log = logOf(
     { ...verdict('engine', 'unknown', 10, 'engine lost: refused'), source: 'docker', level: 'bad' },
     verdict('redis', 'unknown', 12),
@@ -329,7 +329,7 @@ test('while nobody can look, that is the only incident', () => {
   ]);
 });
 
-describe('a clock that is put back by an hour', () => {
+describe('setting the system clock back by an hour', () => {
   const failover = (at: number) => [
     killed('redis1', 'redis', at),
     fact('redis', 'redis.master', null, at),
@@ -340,7 +340,7 @@ describe('a clock that is put back by an hour', () => {
   const spansOf = (log: readonly StackEvent[]) =>
     incidentsOf(log).map(({ from, to, outageMs }) => [from, to, outageMs]);
 
-  test('leaves what comes after it as long as it is', () => {
+  test('does not change the duration of later incidents', () => {
     const log = logOf(...failover(5_000), ...failover(1_400), verdict('redis', 'degraded', 1_420));
     expect(spansOf(log)).toEqual([
       [1_400_000, 1_410_000, 3_000],
@@ -349,13 +349,13 @@ describe('a clock that is put back by an hour', () => {
     ]);
   });
 
-  test('takes an open one with it, as long as it was when it was last told of', () => {
+  test('shifts an open incident and keeps the duration it had at its last event', () => {
     const [before, after] = [failover(5_000).slice(0, 4), verdict('redis', 'ok', 1_405)];
     expect(spansOf(logOf(...before, after))).toEqual([[1_402_000, 1_405_000, 3_000]]);
   });
 });
 
-describe('whatever is told', () => {
+describe('for any event log', () => {
   const parts: readonly Part[] = ['etcd', 'patroni', 'redis', 'sentinel', 'containers', 'engine'];
   const anyEvent = fc.record({
     part: fc.constantFrom(...parts),
@@ -387,7 +387,7 @@ describe('whatever is told', () => {
     });
   });
 
-  test('no part has two open ones, none ends before it begins, and they are in order', () => {
+  test('no component has two open incidents, none ends before it starts, and they are sorted by start', () => {
     fc.assert(
       fc.property(anyLog, (log) => {
         const incidents = incidentsOf(log);
@@ -404,7 +404,7 @@ describe('whatever is told', () => {
     );
   });
 
-  test('one of a part begins no earlier than the one before has ended', () => {
+  test("a component's incident never starts before its previous one has ended", () => {
     fc.assert(
       fc.property(anyLog, (log) => {
         for (const part of parts) {
@@ -417,7 +417,7 @@ describe('whatever is told', () => {
     );
   });
 
-  test('it makes no difference whether it is folded at once or event by event', () => {
+  test('processing the log at once or event by event gives the same result', () => {
     fc.assert(
       fc.property(anyLog, (log) => {
         let live: readonly Incident[] = [];
@@ -430,7 +430,7 @@ describe('whatever is told', () => {
   });
 });
 
-test('of thousands the newest are kept, and what goes on is', () => {
+test('only the newest 500 incidents are kept, and an open one is never dropped', () => {
   const log: StackEvent[] = [];
   const add = (said: Partial<StackEvent> & { readonly at: number }) =>
     log.push(eventOf({ ...said, id: log.length + 1, at: said.at * 1_000, seenAt: said.at * 1_000 }));

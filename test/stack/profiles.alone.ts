@@ -5,7 +5,7 @@ import { walk } from './walk.ts';
 beforeAll(ensureStack);
 
 test(
-  'full, minimal, full: nothing lost, no outage over 5 s, and each as it was planned',
+  'switching full, minimal, full follows the plan, with no data loss and no downtime over 5 s',
   () => walk(['minimal', 'full']),
   150_000,
 );

@@ -9,15 +9,15 @@ import { docker, ensureStack, eventually, ofStack, ours } from '../helpers/stack
 import { withMeans } from '../helpers/stack-means.ts';
 import { changeTo, isWhole, leadersOnTheLast, settingsOf, settled, walk } from './walk.ts';
 
-beforeEach(ensureStack); // one that failed on its way has left another profile
+beforeEach(ensureStack); // a test that failed midway leaves another profile running
 
 test(
-  'full, minimal, full, backend, full: nothing lost, no outage over 5 s, and each as it was planned',
+  'switching full, minimal, full, backend, full follows the plan, with no data loss and no downtime over 5 s',
   () => walk(['minimal', 'full', 'backend', 'full']),
   240_000,
 );
 
-/** Runs the command until this is so, and kills it in that moment. */
+/** Runs the `profile` command and kills it as soon as the condition is true. */
 async function killedWhen(profile: string, so: () => Promise<boolean>): Promise<void> {
   const child = spawn(process.execPath, [cli, 'profile', profile, '--yes', ...ours], {
     env: plainEnvironment(),
@@ -41,7 +41,7 @@ const exists = async (service: string): Promise<boolean> => {
 };
 const running = async (): Promise<number> => (await docker.listContainers({ filters: { label: ofStack } })).length;
 
-test('killed in the middle of each step, the same command finishes, and no setting stays changed', async () => {
+test('after a kill during any step, rerunning the command completes the change and restores every setting', async () => {
   await withMeans(async (means) => {
     await leadersOnTheLast(means);
     const before = await settled(means);
@@ -53,7 +53,7 @@ test('killed in the middle of each step, the same command finishes, and no setti
       if (first === undefined) throw new Error('there is no redis1');
       const preferred = async () => (await priorityOf(first)) === 1;
       const leads = (name: string) => means.seen()?.report.patroni?.leader === name;
-      // Where commits wait for patroni1 already, there is no such step.
+      // This step is skipped if patroni1 is already the sync standby.
       await killedWhen('minimal', async () => (await readSyncNodeCount(access)) !== null || leads('patroni1'));
       await killedWhen('minimal', async () => leads('patroni1') && (await preferred()));
       await killedWhen('minimal', async () => !(await exists('sentinel2')));
@@ -78,7 +78,7 @@ test('killed in the middle of each step, the same command finishes, and no setti
   });
 }, 300_000);
 
-test('up makes a leader anew that differs from the compose file, after another leads', async () => {
+test('up switches over before it recreates a leader that differs from the compose file', async () => {
   await withMeans(async (means) => {
     const { report } = await means.until((seen) => seen.report.patroni?.leader != null, {
       deadlineMs: 10_000,

@@ -9,7 +9,7 @@ import { broken, eventually, healthy, okReport, ours, status } from '../helpers/
 import { withMeans } from '../helpers/stack-means.ts';
 import { within } from '../helpers/within.ts';
 
-// HAProxy and PgBouncer before the database: what they do to clients is told, and measured in drills.
+// HAProxy and PgBouncer in front of the database: their effect on clients is reported, and measured in drills.
 
 beforeAll(async () => {
   const { code, stdout, stderr } = await runCli(['up', 'proxy', '--install', ...ours], { timeoutMs: 590_000 });
@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 
 const members = ['patroni1', 'patroni2', 'patroni3'];
-/** What a client in the stack's network types. */
+/** Builds the psql command of a client on the stack's network. */
 const psql = (port: number, statement: string, database = 'paws', user = 'paws'): string =>
   [
     `PGPASSWORD=$${user === 'paws' ? 'PAWS_APP_PASSWORD' : 'PATRONI_SUPERUSER_PASSWORD'}`,
@@ -27,7 +27,7 @@ const psql = (port: number, statement: string, database = 'paws', user = 'paws')
 const leaderOf = async () => (await status()).report.patroni?.leader ?? '';
 const routesOf = async () => (await status()).report.haproxy?.members[0]?.routes ?? [];
 
-test('writes go to who leads, reads to the others; as a client sees it, too', async () => {
+test('writes go to the leader and reads to the replicas, both in the report and for a real client', async () => {
   const report = await okReport();
   const replicas = members.filter((name) => name !== report.patroni?.leader);
   expect(report.haproxy?.members[0]?.routes).toEqual([
@@ -39,7 +39,7 @@ test('writes go to who leads, reads to the others; as a client sees it, too', as
   expect((await status()).report.pgbouncer?.members[0]).toMatchObject({ paused: false, to: ['haproxy'] });
 });
 
-test('a server is drained, taken off and back', async () => {
+test('a server can be drained, put into maintenance and made ready again', async () => {
   const leader = await leaderOf();
   await withActions(async ({ act }) => {
     const input = `primary/${leader}`;
@@ -54,7 +54,7 @@ test('a server is drained, taken off and back', async () => {
   });
 }, 90_000);
 
-test('a pool is paused and resumed, and who waits is told', async () => {
+test('a pool can be paused and resumed, and waiting clients are reported', async () => {
   await withActions(async ({ act, until }) => {
     const { progress } = await act('pgbouncer.pause', { on: 'pgbouncer' });
     expect(progress).toMatchObject({ stage: 'done', result: 'pgbouncer is paused: its clients wait' });
@@ -68,7 +68,7 @@ test('a pool is paused and resumed, and who waits is told', async () => {
   });
 }, 90_000);
 
-/** Words to the statistics page beyond those that are offered: `dhlth` and `ehlth` end and begin a server's checks. */
+/** Submits a stats page action that paws-top does not offer: `dhlth` disables and `ehlth` enables a server's checks. */
 const order = (server: string, action: string) =>
   withMeans(async ({ access }) => {
     const way = (await access()).find(({ member }) => member.system === 'haproxy');
@@ -77,7 +77,7 @@ const order = (server: string, action: string) =>
     await page.order(new URLSearchParams({ s: server, action, b: 'primary' }).toString()).finally(() => page.close());
   });
 
-test('writes, and sessions, that stay with a leader that was replaced', async () => {
+test('writes and sessions that still go to a former leader are reported', async () => {
   const leader = await leaderOf();
   const others = members.filter((name) => name !== leader);
   onTestFinished(async () => {
@@ -87,7 +87,7 @@ test('writes, and sessions, that stay with a leader that was replaced', async ()
   }, 120_000);
   for (const name of members) await order(name, 'dhlth');
   const [from = ''] = others;
-  // It outlives the command that starts it.
+  // With setsid, the session outlives the command that starts it.
   await inside(from, `${psql(5000, 'select pg_sleep(90)').replace('psql', 'setsid -f psql')} >/dev/null 2>&1`);
   await eventually(async () => ((await routesOf())[0]?.sessions === 1 ? true : null), 10_000);
   const resume = await broken('pause', leader);
@@ -103,7 +103,7 @@ test('writes, and sessions, that stay with a leader that was replaced', async ()
   await resume();
 }, 240_000);
 
-test('a pool whose host stayed with the old leader', async () => {
+test('a pool that still points at the former leader is reported', async () => {
   const leader = await leaderOf();
   const console = (command: string) => inside(leader, psql(6432, command, 'pgbouncer', 'postgres'));
   const lead = (host: string) =>
@@ -136,7 +136,7 @@ test('a pool whose host stayed with the old leader', async () => {
   expect(await reasonLike(text)).toBe('degraded');
 }, 120_000);
 
-test('a switchover: the outage through either proxy is inside its prediction', async () => {
+test('in a switchover, the downtime through each proxy is within its prediction', async () => {
   await healthy();
   const run = await drilled('patroni-switchover');
   expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
@@ -148,7 +148,7 @@ test('a switchover: the outage through either proxy is inside its prediction', a
   await okReport();
 }, 240_000);
 
-test('a killed leader: the outage as clients see it through either proxy, beside the database’s own', async () => {
+test('when the leader is killed, the measured downtime through each proxy matches that of an external client', async () => {
   const doors = { haproxy: { host: '172.28.5.1', port: 5000 }, pgbouncer: { host: '172.28.5.2', port: 6432 } };
   const outsiders = await Promise.all(
     (['haproxy', 'pgbouncer'] as const).map(async (system) => ({ system, its: await callOutsider(doors[system]) })),

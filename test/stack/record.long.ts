@@ -6,7 +6,7 @@ import { startDrill } from '../helpers/drill.ts';
 import { openServed, type RecordingProcess, type Served, soFar, startRecording } from '../helpers/recorded.ts';
 import { ensureStack, eventually, status } from '../helpers/stack.ts';
 
-/** What is broken while it is recorded; a longer one is `RECORDED_DRILL="random --seed 7 --steps 20"`. */
+/** The drill to run during the recording. For a longer one, set `RECORDED_DRILL="random --seed 7 --steps 20"`. */
 const [id = '', ...more] = (process.env.RECORDED_DRILL ?? 'redis-master-kill').split(' ');
 const patienceMs = 170_000 * Number(/--steps (\d+)/.exec(more.join(' '))?.[1] ?? 1);
 
@@ -14,7 +14,7 @@ beforeAll(ensureStack);
 
 type Look = { readonly begun: number; readonly ended: number; readonly report: Report };
 
-/** A recording of the drill by a process that is killed with -9, and what others saw meanwhile. */
+/** Records the drill with a process that is then killed with SIGKILL, and collects `status` samples meanwhile. */
 async function recordedDrill(): Promise<{
   readonly recorder: RecordingProcess;
   readonly looks: readonly Look[];
@@ -49,7 +49,7 @@ async function look(): Promise<Look> {
   return { begun, ended: Date.now(), report };
 }
 
-/** Whether whoever runs has answered: on a busy machine one may miss a deadline, which is measured too. */
+/** Whether every running member responded. On a busy machine a probe may time out, which varies between samples. */
 function allAnswered({ containers, etcd, patroni, redis, sentinel }: Report): boolean {
   const runs = new Set(containers.filter(({ state }) => state === 'running').map(({ name }) => name));
   const databases = patroni?.members.map(({ container, postgres }) => ({ container, reading: postgres.reading }));
@@ -58,16 +58,16 @@ function allAnswered({ containers, etcd, patroni, redis, sentinel }: Report): bo
     .every(({ container, reading }) => reading === 'ok' || !runs.has(container));
 }
 
-/** So long before and after a look nothing may have changed for there to be one thing to see, ms. */
+/** A sample is only compared if nothing changed for this long before and after it, in ms. */
 const aroundMs = 1_500;
 
-/** What was served around a look, without what is measured. */
+/** Returns the distinct reports that the monitor served around a sample, without their metrics. */
 const servedAround = ({ begun, ended }: Look, served: readonly Served[]): ReadonlySet<string> =>
   new Set(
     served.filter(({ at }) => at > begun - aroundMs && at < ended + aroundMs).map(({ report }) => agreed(report)),
   );
 
-/** Where nothing is broken, everybody answers sooner or later, and nothing changes. */
+/** Waits for a sample in which the stack is healthy, all members respond and nothing changes. */
 const quietLook = (served: () => readonly Served[]): Promise<Look> =>
   eventually(async () => {
     const seen = await look();
@@ -81,7 +81,7 @@ const measured = new Set(
   lagBytes dbBytes tps connections sizeBytes offset opsPerSecond clients tookMs`.split(/\s+/),
 );
 
-/** A report without what is measured, which differs from one look to the next. */
+/** Serialises a report without its metrics, which differ between samples. */
 function agreed(report: Report): string {
   const seen = report.containers.every(({ state }) => state === 'running') ? report : essentials(report);
   return JSON.stringify(seen, (key, value: unknown) => {
@@ -90,7 +90,7 @@ function agreed(report: Report): string {
   });
 }
 
-/** Of who is gone, what was known before is told too, which somebody who has just come can't know. */
+/** Keeps only the key fields. A running monitor remembers a stopped member's last data, which a new process lacks. */
 function essentials({ stack, verdict, containers, etcd, patroni, redis, sentinel }: Report) {
   return {
     ...{ stack, level: verdict.level, levels: [etcd, patroni, redis, sentinel].map((system) => system?.verdict) },
@@ -102,7 +102,7 @@ function essentials({ stack, verdict, containers, etcd, patroni, redis, sentinel
   };
 }
 
-test('each second of a recording that was killed is what the monitor served, and what others saw', {
+test('each second of a killed recording matches what the monitor served and what status reported', {
   timeout: patienceMs + 60_000,
 }, async () => {
   const { recorder, looks, reports } = await recordedDrill();
@@ -110,7 +110,7 @@ test('each second of a recording that was killed is what the monitor served, and
   const { from, to } = recording.past.range ?? { from: 0, to: 0 };
   expect(recording.drills).toEqual(reports);
 
-  // Where nothing changed around a look, there is one thing to see.
+  // A sample can only be compared if nothing changed around it.
   const served = recorder.served();
   let compared = 0;
   for (const seen of looks) {

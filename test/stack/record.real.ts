@@ -12,7 +12,7 @@ import { within } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-test('record ends within a second of Ctrl+C with what was written, also with --read-only', async () => {
+test('record exits within a second of Ctrl+C and reports what it wrote, even with --read-only', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-record-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'recording');

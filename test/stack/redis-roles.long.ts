@@ -4,7 +4,7 @@ import { broken, containerOf, docker, ensureStack, eventually, healthy, status }
 
 beforeAll(ensureStack);
 
-/** What a Redis says of itself, by its published port, as often as it can be asked until `until` is met. */
+/** Polls a Redis through its published port until `until` is met, and returns every role that it reported. */
 async function rolesOf(service: string, until: (info: string) => boolean): Promise<string[]> {
   const { Config, NetworkSettings } = await (await containerOf(service)).inspect();
   const password = Config.Env.find((entry) => entry.startsWith('REDIS_PASSWORD='))?.split('=')[1] ?? '';
@@ -44,7 +44,7 @@ test('a killed master comes back as a replica, never as a second master', async 
   expect((await seenBy()).master).toBe(master);
 });
 
-test('a Sentinel that restarts goes on with the master of today', async () => {
+test('a restarted Sentinel follows the current master', async () => {
   const { master } = await seenBy();
   await docker.getContainer((await containerOf('sentinel1')).id).restart({ t: 2 });
   await healthy();

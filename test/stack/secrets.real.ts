@@ -12,7 +12,7 @@ import { commandLines } from '../helpers/command-lines.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
 import { ensureStack, ours, project } from '../helpers/stack.ts';
 
-/** What the members log in with, by its name. */
+/** The members' passwords, by variable name. */
 let secrets: ReadonlyMap<string, string>;
 
 beforeAll(async () => {
@@ -23,9 +23,9 @@ beforeAll(async () => {
   expect(Math.min(...[...secrets.values()].map(({ length }) => length))).toBeGreaterThan(10);
 });
 
-/** Names of the secrets in a text, as they are, in base64 and as in an address. */
+/** Returns the names of the secrets that occur in a text, whether plain, base64-encoded or URL-encoded. */
 function foundIn(text: string): readonly string[] {
-  // Base64 of a part of a longer text: it begins at any of three places, and its ends depend on its neighbours.
+  // Inside a longer base64 text, a secret has one of three alignments, and its ends depend on the adjacent bytes.
   const encoded = (secret: string) =>
     [0, 1, 2].map((shift) =>
       Buffer.from(' '.repeat(shift) + secret)
@@ -36,7 +36,7 @@ function foundIn(text: string): readonly string[] {
   return [...secrets].filter(([, secret]) => forms(secret).some((form) => text.includes(form))).map(([name]) => name);
 }
 
-test('a secret would be found', () => {
+test('the leak detector finds a secret in a URL and in base64', () => {
   for (const [name, secret] of secrets) {
     expect(foundIn(`postgres://postgres:${secret}@patroni1`)).toContain(name);
     for (const user of ['a', 'ab', 'abc']) {
@@ -59,13 +59,13 @@ test.concurrent.each(
     ['logs', '--no-follow', '--since', '10m'],
     ['logs', '--no-follow', '--since', '10m', '--json'],
   ].map((words) => [words.join(' '), words] as const),
-)('no secret is in what is printed: %s', async (_, words) => {
+)('the output contains no secret: %s', async (_, words) => {
   const { stdout, stderr } = await runCli([...words, ...ours]);
   expect(stdout.length).toBeGreaterThan(20);
   expect(foundIn(stdout + stderr)).toEqual([]);
 });
 
-test('no secret is in what is kept, but for the one file that is for them', () => {
+test('no state file except the secrets file contains a secret', () => {
   const folder = stateDir(process.env, project);
   const kept = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -75,7 +75,7 @@ test('no secret is in what is kept, but for the one file that is for them', () =
   expect(files.filter((path) => foundIn(readFileSync(path, 'latin1')).length > 0)).toEqual([]);
 });
 
-test('no secret is on the screen, whatever is opened', async () => {
+test('no screen or dialog shows a secret', async () => {
   const terminal = openTerminal({ args: ours, columns: 200, rows: 60 });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/● OK/, 15_000);
@@ -83,16 +83,16 @@ test('no secret is on the screen, whatever is opened', async () => {
   const look = () => {
     for (const name of [...foundIn(terminal.screen()), ...foundIn(terminal.sent())]) found.add(name);
   };
-  // Both ends of it: a frame may be half there.
+  // Match both the top and the bottom, because a frame may be only partly drawn.
   const nothingOver = (screen: string) =>
     /1 Containers ── [\s\S]*\n ↑↓ move .*$/.test(screen) &&
     !/(Actions|Profiles|Connection strings|Back up database|Break something) ── /.test(screen);
-  /** Opens something over the panes, looks at it when it is there, and closes it. */
+  /** Opens a dialog, scans it for secrets once it is visible, and closes it. */
   const visit = async (key: string, shows: RegExp, behind: RegExp | typeof nothingOver = nothingOver) => {
     terminal.press(key);
     await terminal.waitFor(shows);
     look();
-    // Only when it is gone: what follows an Esc at once is taken for a part of it.
+    // Wait until it has closed, because a key right after Esc is read as part of an escape sequence.
     terminal.press('Esc');
     await terminal.waitFor(behind);
   };

@@ -11,7 +11,7 @@ import { broken, containerOf, docker, ensureStack, eventually, healthy, project 
 
 beforeAll(ensureStack);
 
-/** What a screen watches with: everything that the systems push is on its timeline. */
+/** Starts a monitor configured like the UI's, whose timeline includes all events that the systems push. */
 async function watching(): Promise<{ monitor: Monitor; events: () => readonly StackEvent[] }> {
   const flags = { host: undefined, cluster: undefined, project, readOnly: false, heartbeat: false, interval: 1_000 };
   const monitor = openMonitor({ flags, env: process.env, whole: true });
@@ -21,7 +21,7 @@ async function watching(): Promise<{ monitor: Monitor; events: () => readonly St
   return { monitor, events: () => monitor.store.get()?.events ?? [] };
 }
 
-test('an etcd member and a Sentinel that are watched die while leaders change: each change is told once, and that nothing was missed', async () => {
+test('when a watched etcd member and Sentinel die during leader changes, each change is logged once and no gap is reported', async () => {
   const engine = await connectEngine({ host: null, env: process.env });
   onTestFinished(() => engine.close());
   const { access } = await discover(engine, await engine.list(), { project });
@@ -39,7 +39,7 @@ test('an etcd member and a Sentinel that are watched die while leaders change: e
   const sessions = sentinels.map((one) => openRedisSession(one, 2_000));
   onTestFinished(() => sessions.forEach((session) => void session.close()));
   const masterName = redis?.masterName ?? '';
-  // Whom a Sentinel still takes for a master, from the failover before, it makes a replica again as soon as another promotes it.
+  // A Sentinel that still sees a replica as master from the last failover would demote it right after its promotion.
   await eventually(async () => {
     const said = await Promise.all(sessions.map((session) => session.ask(['sentinel', 'replicas', masterName])));
     return /role-reported\W+master/.test(JSON.stringify(said)) ? null : true;

@@ -13,10 +13,10 @@ import { docker, eventually, ofStack, ours } from '../helpers/stack.ts';
 import { withMeans } from '../helpers/stack-means.ts';
 import { within } from '../helpers/within.ts';
 
-/** What a client may miss of either, ms. */
+/** The maximum downtime that a client may see for PostgreSQL or Redis, in ms. */
 const longestOutageMs = 5_000;
 
-/** Patroni's leader on patroni3, Redis' master on redis3: both leave with the full profile. */
+/** Moves the Patroni leader to patroni3 and the Redis master to redis3, which only the full profile contains. */
 export const leadersOnTheLast = (means: ActionMeans): Promise<unknown> =>
   moveLeadership({
     means,
@@ -41,8 +41,8 @@ async function planFor(profile: string): Promise<ProfilePlan> {
 }
 
 /**
- * What the engine tells of the project's containers from now on, oldest first: `destroy redis2`. Followed, because it
- * keeps few events, and every health check makes three.
+ * Collects the engine's events for the project's containers from now on, oldest first, such as `destroy redis2`. They
+ * are streamed because the engine retains few events, and every health check adds three.
  */
 async function engineTells() {
   const stream = await docker.getEvents({
@@ -63,13 +63,13 @@ async function engineTells() {
     }
   });
   return {
-    /** Everything since it was asked last. */
+    /** Returns the events since the previous call. */
     take: () => told.splice(0),
     close: () => (stream as unknown as { destroy(): void }).destroy(),
   };
 }
 
-/** Who led Patroni after each switch so far, by its own history. */
+/** Returns the new leader of each Patroni switchover or failover so far, from Patroni's history. */
 async function historyOf(means: ActionMeans): Promise<readonly unknown[]> {
   const access = await means.access();
   const answers = await Promise.all(
@@ -97,7 +97,7 @@ export async function settingsOf(means: ActionMeans) {
   }
 }
 
-/** Patroni tells its settings as of its last round: what moving leaders has changed for a while may still stand there. */
+/** Waits until a switchover's temporary settings are gone, because Patroni reports the settings of its last loop. */
 export const settled = (means: ActionMeans) =>
   eventually(async () => {
     const settings = await settingsOf(means);
@@ -105,7 +105,7 @@ export const settled = (means: ActionMeans) =>
   }, 15_000);
 
 const stepsOf = ({ steps }: Pick<ProfilePlan, 'steps'>) => steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`);
-/** For whom commits wait may settle between the plan and the change; where it is who will lead, that step is not needed. */
+/** Drops the sync step, which is skipped if the future leader becomes the sync standby between planning and running. */
 const unlessSync = (steps: readonly string[]): readonly string[] =>
   steps.filter((step) => !step.startsWith('patroni-sync '));
 const toldOf = ({ plan, steps }: Change) =>
@@ -115,7 +115,7 @@ export const isWhole = ({ report }: Seen, profile: string) =>
 const only = (told: readonly string[], action: string) =>
   told.filter((line) => line.startsWith(`${action} `)).map((line) => line.slice(action.length + 1));
 
-/** Goes from the full profile to each of these while somebody writes: nothing lost, no long outage, each as it was planned. */
+/** Switches through these profiles under write load. Expects no data loss, short downtime and the planned steps. */
 export const walk = (profiles: readonly string[]): Promise<void> =>
   withMeans(async (means) => {
     await leadersOnTheLast(means);
@@ -151,7 +151,7 @@ export const walk = (profiles: readonly string[]): Promise<void> =>
         within(outage.postgres, longestOutageMs);
         within(outage.redis, longestOutageMs);
       }
-      // What a change of profile has made is what `up` would make.
+      // The containers after a profile change must match those that `up` would create.
       const { stdout } = await runCli(['doctor', '--json', ...ours], { timeoutMs: 60_000 });
       const { findings } = JSON.parse(stdout) as Diagnosis;
       expect(findings.filter(({ check }) => check === 'containers.drift')).toEqual([]);

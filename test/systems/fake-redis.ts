@@ -1,11 +1,11 @@
 import { type FakeServer, startServer } from './fake-server.ts';
 
-/** A reply to be encoded as RESP2; an Error becomes an error reply, its message as it is. */
+/** A reply to be encoded as RESP2. An Error becomes an error reply with its message unchanged. */
 export type Reply = string | number | Error | readonly Reply[];
 
 /**
- * A server that speaks RESP2: each command, in lower case, is answered by `answer`, which may keep `push` to say more
- * unasked. Counts writes that it received.
+ * Starts a RESP2 server that passes each command, in lower case, to `answer`, which may keep `push` to send unsolicited
+ * messages later. `writes` counts the chunks of data received.
  */
 export async function startRedis(
   answer: (command: readonly string[], connection: number, push: (reply: Reply) => void) => Reply,
@@ -34,7 +34,7 @@ function encode(reply: Reply): string {
   return `*${reply.length}\r\n${reply.map(encode).join('')}`;
 }
 
-/** Complete commands, as arrays of bulk strings, and what is left. */
+/** Parses the complete commands (arrays of bulk strings) and returns them with the unparsed remainder. */
 function decode(text: string): { commands: string[][]; rest: string } {
   const commands: string[][] = [];
   let rest = text;

@@ -5,16 +5,16 @@ import type { Access } from '../../source/engine/types.ts';
 
 export type FakeServer = {
   readonly port: number;
-  /** How often somebody has connected. */
+  /** The total number of connections accepted. */
   readonly connects: () => number;
-  /** Connections that stand now. */
+  /** The number of open connections. */
   readonly open: () => number;
-  /** Ends every connection; new ones are taken. */
+  /** Closes every connection but keeps accepting new ones. */
   drop(): void;
   close(): Promise<void>;
 };
 
-/** A TCP server on a free port that does with each connection what it is told; ends with the test. */
+/** Starts a TCP server on a free port that passes each connection to the handler. It closes when the test ends. */
 export async function startServer(onConnection: (socket: Socket, nth: number) => void): Promise<FakeServer> {
   const sockets = new Set<Socket>();
   let connects = 0;
@@ -24,7 +24,7 @@ export async function startServer(onConnection: (socket: Socket, nth: number) =>
     socket.on('error', () => undefined);
     socket.on('close', () => sockets.delete(socket));
     onConnection(socket, connects);
-    // Whatever it does, it notices when the other side has gone.
+    // Keep reading, so that a close by the peer is noticed even if the handler does not read.
     socket.resume();
   });
   await listen(server);
@@ -50,14 +50,14 @@ export async function startServer(onConnection: (socket: Socket, nth: number) =>
 const listen = (server: Server): Promise<void> =>
   new Promise((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve));
 
-/** A port of this machine on which nobody listens. */
+/** Returns a local port on which connections are refused. */
 export async function closedPort(): Promise<number> {
   const server = await startServer(() => undefined);
   await server.close();
   return server.port;
 }
 
-/** How a probe reaches such a server; Postgres is asked there too. */
+/** Builds the connection details for a fake server. The PostgreSQL endpoint uses the same port. */
 export function accessTo(port: number, system: System = 'redis', more: Partial<Access> = {}): Access {
   const endpoint = { via: 'published', host: '127.0.0.1', port } as const;
   return {

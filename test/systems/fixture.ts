@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * A recorded answer, `test/fixtures/<system>/<situation>.json`. Captured from running systems, except those called
- * `after-…`, which follow the documentation or the source.
+ * Loads a recorded response from `test/fixtures/<system>/<situation>.json`. All were captured from running systems,
+ * except those named `after-…`, which are based on the documentation or the source code.
  */
 export function fixture<T>(system: string, situation: string): T {
   const path = new URL(`../fixtures/${system}/${situation}.json`, import.meta.url);

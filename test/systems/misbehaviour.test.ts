@@ -8,18 +8,18 @@ import type { Probe } from '../../source/systems/kit/probe.ts';
 import { accessTo, closedPort, startServer } from './fake-server.ts';
 
 const deadlineMs = 300;
-/** What a busy machine may add to a deadline. */
+/** Extra time allowed for a timeout on a busy machine. */
 const grace = 250;
 
-/** How an honest answer of each protocol would begin, cut in the middle of it. */
+/** The start of a valid response in each protocol, truncated midway. */
 const beginnings = {
   etcd: Buffer.from(
     'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 300\r\n\r\n{"header": {"clus',
   ),
-  // An empty HTTP/2 SETTINGS frame, and the begin of another frame.
+  // An empty HTTP/2 SETTINGS frame and the start of another frame.
   'etcd by gRPC': Buffer.from('000000040000000000' + '0000ff01', 'hex'),
   patroni: Buffer.from('HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n{"state": "running", "rol'),
-  // No TLS, AuthenticationOk, then the begin of a ParameterStatus.
+  // TLS declined, AuthenticationOk, then the start of a ParameterStatus.
   postgres: Buffer.from('4e520000000800000000' + '530000001973657276', 'hex'),
   redis: Buffer.from('$4000\r\n# Server\r\nredis_version:8.0.2\r\n'),
   sentinel: Buffer.from('$40\r\n6f44e8e4379f048'),
@@ -35,7 +35,7 @@ const garbage = {
 const probed = ['etcd', 'etcd by gRPC', 'patroni', 'postgres', 'redis', 'sentinel'] as const;
 type Probed = (typeof probed)[number];
 
-// The client libraries are loaded here, so that no deadline includes it.
+// Preload the client libraries, so that loading them does not count towards a timeout.
 beforeAll(async () => {
   await Promise.all(probed.map(async (system) => (await open(system, 1)).close()));
 });
@@ -45,10 +45,10 @@ const open = async (system: Probed, port: number, tls = false): Promise<Probe<un
     ? openEtcdClientProbe(accessTo(port, 'etcd', { tls }), deadlineMs)
     : openProbe(system, accessTo(port, system === 'postgres' ? 'patroni' : system, { tls }), deadlineMs);
 
-/** The problem of an ask that must fail, which it must do within the deadline. */
+/** Runs a probe that must fail within the timeout, and returns its error. */
 async function askAndFail(probe: { ask(): Promise<unknown> }): Promise<StackError> {
   let late = false;
-  // As the deadline itself: time in which this process stood still does not count.
+  // Like the probe's own timeout, this does not count time during which the process was stalled.
   const stop = countdown(deadlineMs + grace, () => {
     late = true;
   });
@@ -62,7 +62,7 @@ async function askAndFail(probe: { ask(): Promise<unknown> }): Promise<StackErro
   return error as StackError;
 }
 
-test.each(probed)('%s: a closed port is refused, and says where', async (system) => {
+test.each(probed)('%s: a closed port fails with connection refused and names the address', async (system) => {
   const port = await closedPort();
   const probe = await open(system, port);
   const error = await askAndFail(probe);
@@ -71,23 +71,26 @@ test.each(probed)('%s: a closed port is refused, and says where', async (system)
   probe.close();
 });
 
-test.each(probed)('%s: a member that accepts and hangs times out, and the next ask connects anew', async (system) => {
-  const server = await startServer(() => undefined);
-  const probe = await open(system, server.port);
-  const error = await askAndFail(probe);
-  expect(error.kind).toBe('timeout');
-  expect(error.message).toMatch(/did not answer within 0.3 s$/);
-  expect(error.tookMs).toBeGreaterThanOrEqual(deadlineMs - 20);
-  await expect.poll(server.open).toBe(0);
+test.each(probed)(
+  '%s: a member that accepts and then hangs times out, and the next poll reconnects',
+  async (system) => {
+    const server = await startServer(() => undefined);
+    const probe = await open(system, server.port);
+    const error = await askAndFail(probe);
+    expect(error.kind).toBe('timeout');
+    expect(error.message).toMatch(/did not answer within 0.3 s$/);
+    expect(error.tookMs).toBeGreaterThanOrEqual(deadlineMs - 20);
+    await expect.poll(server.open).toBe(0);
 
-  const before = server.connects();
-  await askAndFail(probe);
-  expect(server.connects()).toBeGreaterThan(before);
-  probe.close();
-  await expect.poll(server.open).toBe(0);
-});
+    const before = server.connects();
+    await askAndFail(probe);
+    expect(server.connects()).toBeGreaterThan(before);
+    probe.close();
+    await expect.poll(server.open).toBe(0);
+  },
+);
 
-test.each(probed)('%s: garbage is called garbage', async (system) => {
+test.each(probed)('%s: a response in another protocol is reported as garbage', async (system) => {
   const server = await startServer((socket) => socket.write(garbage[system]));
   const probe = await open(system, server.port);
   expect((await askAndFail(probe)).kind).toBe('garbage');
@@ -95,7 +98,7 @@ test.each(probed)('%s: garbage is called garbage', async (system) => {
   probe.close();
 });
 
-test.each(probed)('%s: an answer that ends halfway is a closed connection', async (system) => {
+test.each(probed)('%s: a truncated response is reported as a closed connection', async (system) => {
   const server = await startServer((socket) => {
     socket.once('data', () => socket.end(beginnings[system]));
   });
@@ -104,7 +107,7 @@ test.each(probed)('%s: an answer that ends halfway is a closed connection', asyn
   probe.close();
 });
 
-test.each(probed)('%s: a connection that is reset is a closed connection', async (system) => {
+test.each(probed)('%s: a connection reset is reported as a closed connection', async (system) => {
   const server = await startServer((socket) => {
     socket.once('data', () => socket.resetAndDestroy());
   });
@@ -113,7 +116,7 @@ test.each(probed)('%s: a connection that is reset is a closed connection', async
   probe.close();
 });
 
-test.each(probed)('%s: an answer that dribbles and never ends misses the deadline all the same', async (system) => {
+test.each(probed)('%s: a response that trickles in and never ends still times out', async (system) => {
   const server = await startServer(async (socket) => {
     for (const byte of beginnings[system]) {
       socket.write(Uint8Array.of(byte));
@@ -138,7 +141,7 @@ test.each(['etcd', 'patroni', 'redis', 'sentinel'] as const)(
 );
 
 test.each(['etcd', 'patroni', 'redis', 'sentinel'] as const)(
-  '%s: no TLS where TLS is wanted is garbage',
+  '%s: a plaintext reply to a TLS handshake is reported as garbage',
   async (system) => {
     const server = await startServer((socket) =>
       socket.once('data', () => socket.write('HTTP/1.0 400 Bad Request\r\n\r\n')),
@@ -149,18 +152,18 @@ test.each(['etcd', 'patroni', 'redis', 'sentinel'] as const)(
   },
 );
 
-test.each(probed)('%s: closing ends an ask under way at once', async (system) => {
+test.each(probed)('%s: closing the probe aborts a pending request immediately', async (system) => {
   const server = await startServer(() => undefined);
   const probe = await open(system, server.port);
   const asking = askAndFail(probe);
   await expect.poll(server.open).toBeGreaterThan(0);
   probe.close();
-  expect((await asking).kind).toBe('closed'); // at its deadline it would be `timeout`
+  expect((await asking).kind).toBe('closed'); // a timeout would give `timeout`
   await expect.poll(server.open).toBe(0);
 });
 
 test.each(['etcd', 'patroni', 'postgres', 'redis', 'sentinel'] as const)(
-  '%s: without a way in it is unreachable, without a delay',
+  '%s: a member without an endpoint is reported as unreachable immediately',
   async (system) => {
     const nowhere = { endpoint: null, postgres: null };
     const probe = await openProbe(system, accessTo(1, 'patroni', nowhere), deadlineMs);
@@ -169,7 +172,7 @@ test.each(['etcd', 'patroni', 'postgres', 'redis', 'sentinel'] as const)(
   },
 );
 
-test('no message or cause holds a password', async () => {
+test('errors never contain the password', async () => {
   const server = await startServer((socket) =>
     socket.once('data', () => socket.write('-WRONGPASS no\r\n-NOAUTH no\r\n')),
   );

@@ -4,7 +4,7 @@ import { ensureStack, ours, status } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
-/** What the menu of the selection calls that action, chosen by typing a part of its name. */
+/** Opens the actions menu, filters it by `typed` and chooses the action with this label. */
 async function choose(terminal: PtyTerminal, typed: string, label: string): Promise<void> {
   terminal.press('x');
   await terminal.waitFor(/Actions ── /);
@@ -13,12 +13,12 @@ async function choose(terminal: PtyTerminal, typed: string, label: string): Prom
   terminal.press('Enter');
 }
 
-/** Says yes to the dialog on top, waits for the end of what was begun, and closes it. Tells what came of it. */
+/** Confirms the open dialog, waits for the action to end and closes the dialog. Returns the result message. */
 async function confirm(terminal: PtyTerminal, choice: string): Promise<string> {
   await terminal.waitFor(new RegExp(`› ${choice}`));
   const ended = /[✔✖] (Done|Failed) after/;
   terminal.press('Enter');
-  // What has changed in just this moment is shown first: the members notice a setting one after the other.
+  // The dialog asks again if the state has just changed, which happens because members apply a setting one by one.
   for (let shown = 0; shown < 3; shown += 1) {
     await terminal.waitFor((screen) => ended.test(screen) || /Things have moved since/.test(screen), 60_000);
     if (ended.test(terminal.screen())) break;
@@ -31,7 +31,7 @@ async function confirm(terminal: PtyTerminal, choice: string): Promise<string> {
   return said;
 }
 
-/** Types the setting, looks at its difference, and sends it. */
+/** Types the new setting, checks the diff and sends it. */
 async function setMaxConnections(terminal: PtyTerminal, before: number, after: number): Promise<void> {
   await choose(terminal, 'edit', 'Edit setting');
   await terminal.waitFor(/Edit setting ── Patroni cluster[\s\S]*> /);
@@ -42,13 +42,13 @@ async function setMaxConnections(terminal: PtyTerminal, before: number, after: n
   expect(await confirm(terminal, 'send it')).toMatch(new RegExp(`✔ Done after .*: max_connections is ${after};`));
 }
 
-/** What is sent waits for a restart of each member. */
+/** The new setting is pending a restart on every member. */
 const allWait = (screen: string): boolean => (screen.match(/pending restart/g) ?? []).length >= 3;
 const nobodyWaits = (screen: string): boolean => !/pending restart/.test(screen);
 
-test('by keys: a replica is restarted, max_connections edited, seen to wait for a restart, and put back', async () => {
+test('restarts a replica, edits max_connections, shows the pending restart and reverts the setting, all by keyboard', async () => {
   const { report } = await status();
-  // Of Redis, since that takes a second; of Postgres they are restarted below.
+  // Use a Redis replica, which restarts in a second. PostgreSQL members are restarted further below.
   const replica = report.redis?.members.findIndex(({ role }) => role === 'slave') ?? 0;
   const { name = '' } = report.redis?.members[replica] ?? {};
   const before = report.patroni?.members[0]?.postgres.maxConnections ?? 0;

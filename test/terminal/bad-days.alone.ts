@@ -15,7 +15,7 @@ test.each([
   { args: ['sideways'], says: /sideways.*status/ },
   { args: ['up', 'gigantic'], says: /gigantic.*minimal.*backend.*full/ },
   { args: ['--interval', 'often'], says: /--interval/ },
-])('$args is answered by one line that says what is allowed, and exit 64', async ({ args, says }) => {
+])('$args prints one line with the allowed values and exits 64', async ({ args, says }) => {
   const { code, stdout, stderr } = await runCli(args);
   expect(code).toBe(64);
   expect(stdout).toBe('');
@@ -23,7 +23,7 @@ test.each([
   expect(stderr).toMatch(says);
 });
 
-test('no engine: status exits 3 and says so, as text and as JSON', async () => {
+test('without an engine, status exits 3 and reports the problem as text and as JSON', async () => {
   const text = await runCli(['status'], { env: noEngine });
   expect(text.code).toBe(3);
   expect(`${text.stdout}${text.stderr}`).toMatch(/nowhere\/docker\.sock/);
@@ -32,13 +32,13 @@ test('no engine: status exits 3 and says so, as text and as JSON', async () => {
   expect(JSON.parse(json.stdout)).toMatchObject({ schema: 1, verdict: { level: 'unknown' } });
 });
 
-test('no engine: up exits 69', async () => {
+test('without an engine, up exits 69', async () => {
   const { code, stderr } = await runCli(['up', 'full'], { env: noEngine });
   expect(code).toBe(69);
   expect(stderr).toMatch(/nowhere\/docker\.sock/);
 });
 
-test('no engine: the screen says so, stays, and can be left', async () => {
+test('without an engine, the UI shows the error, keeps running and can be quit', async () => {
   const terminal = openTerminal({ env: noEngine });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/trying again: no container engine answers/, 5_000);
@@ -47,7 +47,7 @@ test('no engine: the screen says so, stays, and can be left', async () => {
   expect(terminal.leftovers()).toEqual([]);
 });
 
-test('a reader that goes away (| head -1) is no error', async () => {
+test('a closed pipe (| head -1) is not an error', async () => {
   for (const command of ['status --json', 'keys', '--help']) {
     const line = `set -o pipefail; "$0" "$1" ${command} | head -c 1 >/dev/null; echo "exits \${PIPESTATUS[0]}"`;
     const { stdout, stderr } = await runCli(['-c', line, process.execPath, 'dist/cli.js'], { command: 'bash' });
@@ -56,7 +56,7 @@ test('a reader that goes away (| head -1) is no error', async () => {
   }
 });
 
-test('stdout closed from the start is no crash', async () => {
+test('does not crash if stdout is closed at startup', async () => {
   const { stdout, stderr } = await runCli(['-c', `"$0" dist/cli.js keys >&-; echo "exits $?"`, process.execPath], {
     command: 'bash',
   });
@@ -64,7 +64,7 @@ test('stdout closed from the start is no crash', async () => {
   expect(stdout).toMatch(/exits [01]\n/);
 });
 
-test('--version and --help need nothing and start fast', async () => {
+test('--version and --help work without a stack and start quickly', async () => {
   const [version, help] = [await runCli(['--version']), await runCli(['--help'])];
   expect(version).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
   expect(help.code).toBe(0);
@@ -74,17 +74,17 @@ test('--version and --help need nothing and start fast', async () => {
     bare.push((await runCli(['-e', '0'], { command: process.execPath })).ms);
     shown.push((await runCli(['--version'])).ms);
   }
-  // By what Node itself takes, which on a machine that is shared may be 40 ms or 250.
+  // Compare with the startup time of Node itself, which varies from 40 to 250 ms on a shared machine.
   within(Math.min(...shown), 4 * Math.min(...bare));
 });
 
-test('without a terminal it prints one report instead of a screen', async () => {
+test('prints a single report instead of the UI when there is no terminal', async () => {
   const bare = await runCli([]);
   expect(bare.stdout).not.toContain('\x1b');
   expect(bare.code).toBeOneOf([0, 1, 2, 3]);
 });
 
-test('a dumb terminal is told what it can have instead, and left alone', async () => {
+test('on a dumb terminal it suggests the status command and changes no terminal modes', async () => {
   const terminal = openTerminal({ env: { TERM: 'dumb' } });
   onTestFinished(() => terminal.close());
   const { code } = await terminal.exit;
@@ -93,14 +93,14 @@ test('a dumb terminal is told what it can have instead, and left alone', async (
   expect(terminal.leftovers()).toEqual([]);
 });
 
-test('a terminal without UTF-8 gets the same facts in ASCII', async () => {
+test('a terminal without UTF-8 shows the same information in ASCII', async () => {
   const terminal = openTerminal({ args: ours, env: { LANG: 'C', LC_ALL: 'C' } });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/etcd1 .*leader|follower/, 15_000);
   expect(terminal.screen()).toMatch(/^[\x20-\x7e\n]*$/);
 });
 
-test('NO_COLOR: no colour in what is sent, and the state still told', async () => {
+test('with NO_COLOR the output has no colour codes and still shows the verdict', async () => {
   const terminal = openTerminal({ args: ours, env: { NO_COLOR: '1' } });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/OK|DEGRADED|DOWN/, 15_000);

@@ -8,7 +8,7 @@ beforeAll(ensureStack);
 
 const times = inject('thorough') ? 10 : 2;
 
-/** The program with the data of every pane on screen. */
+/** Starts paws-top and waits until the panes show data. */
 async function opened(): Promise<PtyTerminal> {
   const terminal = openTerminal({ args: ours });
   onTestFinished(() => terminal.close());
@@ -19,7 +19,7 @@ async function opened(): Promise<PtyTerminal> {
 const modes = ['alternate screen', 'hidden cursor', 'no line wrap', 'mouse reports', 'bracketed paste'];
 const withoutAlive = (terminal: PtyTerminal) => terminal.leftovers().filter((what) => what !== 'still running');
 
-/** A frame without what changes by itself: events, figures with their units, the curves, and the blanks between them. */
+/** Strips the changing parts from a frame: events, numbers with their units, sparklines and the spaces between them. */
 function skeleton(frame: string): string {
   const lines = frame.split('\n');
   const timeline = lines.findIndex((line) => line.includes('5 Timeline'));
@@ -36,22 +36,22 @@ async function passwords(): Promise<readonly string[]> {
   return [...new Set(all.flat().flatMap((entry) => /PASSWORD=(.+)/.exec(entry)?.[1] ?? []))];
 }
 
-test('a shell and psql in turn, again and again: each answers, and the screen comes back as it was, down to its modes', async () => {
+test('opening a shell and psql repeatedly works, and the screen and terminal modes are restored each time', async () => {
   const secrets = await passwords();
   expect(secrets.length).toBeGreaterThan(4);
   const terminal = await opened();
   terminal.press('3');
-  const known = [/● OK/, /· writable · TL/, /│ redis\d +replica +up/]; // Postgres answers last
+  const known = [/● OK/, /· writable · TL/, /│ redis\d +replica +up/]; // PostgreSQL responds last
   await terminal.waitFor((screen) => known.every((part) => part.test(screen)), 15_000);
   let before = '';
-  /** What is on screen until then is what comes back; roles may settle between two consoles. */
+  /** Records the screen just before each console opens, because roles may change between two consoles. */
   const open = (key: string) => {
     before = skeleton(terminal.screen());
     terminal.press(key);
   };
   const whole = async () => {
     const isBack = terminal.waitFor((screen) => skeleton(screen) === before, 5_000);
-    // What has changed meanwhile, as a role, is on any other screen too.
+    // If something such as a role changed in the meantime, compare with a second instance of the UI instead.
     await isBack.catch(async () => {
       const other = await opened();
       other.press('3');
@@ -63,9 +63,9 @@ test('a shell and psql in turn, again and again: each answers, and the screen co
   for (let time = 1; time <= times; time += 1) {
     open('e');
     await terminal.waitFor(/bash on patroni1; exit or Ctrl\+D returns to paws-top\n[^\n]*\$$/);
-    // Typed in one go, nothing of it goes elsewhere.
+    // Type the command in one burst, to check that no keys are lost.
     terminal.press(`echo $((${time} * 1111))\r`);
-    await terminal.waitFor(new RegExp(`\\n${time * 1111}\\n[^\\n]*\\$$`)); // and the next prompt, which takes Ctrl+D
+    await terminal.waitFor(new RegExp(`\\n${time * 1111}\\n[^\\n]*\\$$`)); // also wait for the next prompt, so that it receives Ctrl+D
     terminal.press('^D');
     await whole();
     open('E');
@@ -89,7 +89,7 @@ test('a shell and psql in turn, again and again: each answers, and the screen co
   for (const secret of secrets) expect(terminal.sent()).not.toContain(secret);
 });
 
-test('the consoles of the other systems answer with what they were opened for; connection strings hide their passwords', async () => {
+test('the consoles of the other systems show their initial output, and connection strings hide their passwords', async () => {
   const secrets = await passwords();
   const terminal = await opened();
   const open = async (keys: string, answer: RegExp, leave: string) => {
@@ -110,11 +110,11 @@ test('the consoles of the other systems answer with what they were opened for; c
   for (const secret of secrets) expect(terminal.sent()).not.toContain(secret);
 });
 
-test('its container dies while a console is open: the screen comes back whole and says so', async () => {
+test('if the container dies while its console is open, the screen is restored and shows why', async () => {
   const terminal = await opened();
   terminal.press('e');
   await terminal.waitFor(/bash on backend[\s\S]*\$$/);
-  // What an editor leaves on that is killed, too.
+  // Also enable the modes that a killed editor would leave on.
   terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
   await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 2_000);
   const undo = await broken('kill', 'backend');
@@ -126,7 +126,7 @@ test('its container dies while a console is open: the screen comes back whole an
   await undo();
 });
 
-describe('ended from outside while a console is open, the console ends too and the terminal is as it was', () => {
+describe('a signal while a console is open ends the console and restores the terminal', () => {
   for (const [name, code] of [
     ['SIGTERM', 143],
     ['SIGHUP', 129],

@@ -7,7 +7,7 @@ import { within } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-/** The screen on a stack that is well, with the menu of drills filtered to one. */
+/** Starts the UI on a healthy stack and filters the drill menu to one drill. */
 async function choosing(id: string): Promise<PtyTerminal> {
   await healthy();
   const terminal = openTerminal({ args: ours, env: mark });
@@ -23,17 +23,17 @@ async function choosing(id: string): Promise<PtyTerminal> {
   return terminal;
 }
 
-test('redis-failover by keys, from the menu to the verdict and back to the overview', async () => {
+test('runs redis-failover by keyboard, from the menu to the verdict and back to the overview', async () => {
   const { report: before } = await status();
   const master = before.redis?.master ?? '';
   const terminal = await choosing('redis-failover');
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`Type ${master} and press Enter`));
   expect(terminal.screen()).toMatch(/Predicted: Redis takes writes again after/);
-  // The stack's own backend, which nobody has named.
+  // The stack's own backend is health-checked without being configured.
   await terminal.waitFor(/Asked ten times a second meanwhile: http:\S+\/health/);
 
-  // The wrong name starts nothing.
+  // Typing the wrong name does not start the drill.
   terminal.press('redis9');
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`that is not ${master}; nothing was started`));
@@ -43,10 +43,10 @@ test('redis-failover by keys, from the menu to the verdict and back to the overv
 
   await terminal.waitFor(/Drill ── redis-failover/);
   await terminal.waitFor(/ · recovering · \d+\.\d s since the fault/, 30_000);
-  await terminal.waitFor(/█│/); // the band of writes, with the fault in it
+  await terminal.waitFor(/█│/); // the strip of write outcomes, with the fault marker
   expect(terminal.screen()).toMatch(/Redis .* acked .* a column is 250 ms/);
 
-  // Leaving the view does not stop the drill, which the header goes on to tell of.
+  // Closing the drill screen does not stop the drill, and the header keeps showing it.
   terminal.press('Esc');
   await terminal.waitFor((screen) => !/Drill ──/.test(screen) && /drill redis-failover \d+ s/.test(screen));
   terminal.press('!');
@@ -62,7 +62,7 @@ test('redis-failover by keys, from the menu to the verdict and back to the overv
   terminal.press('Esc');
   await terminal.waitFor(/Break something/);
   terminal.press('Esc');
-  // Q would otherwise come with the Esc, as Alt+Q does.
+  // Wait before pressing q. Directly after Esc it would be read as Alt+Q.
   await terminal.waitFor(
     (screen) => /● OK/.test(screen) && !/Break something|drill redis-failover ● passed/.test(screen),
     15_000,
@@ -81,7 +81,7 @@ test('redis-failover by keys, from the menu to the verdict and back to the overv
   );
   expect(twoPrimariesMs).toBeGreaterThan(5_000);
   expect(writes.lost).toBeGreaterThan(50);
-  // What was lost had been acknowledged by the old master, while the new one was there already.
+  // The lost writes were acknowledged by the old master after the new one had been promoted (split brain).
   expect([...new Set(lostWrites.map(({ member }) => member))]).toEqual([master]);
   expect(writes.viaOldPrimary.acked).toBeGreaterThan(0);
   const { report: after } = await status();
@@ -89,7 +89,7 @@ test('redis-failover by keys, from the menu to the verdict and back to the overv
   expect(await leftovers()).toEqual([]);
 });
 
-test('Ctrl+C while a drill recovers heals first, and ends within 15 s with the terminal as it was', async () => {
+test('Ctrl+C during a drill heals the fault, restores the terminal and exits within 15 s', async () => {
   const terminal = await choosing('patroni-leader-pause');
   terminal.press('Enter');
   await terminal.waitFor(/Type patroni\d and press Enter/);

@@ -8,7 +8,7 @@ import { counting, follow, gaps, linesOf, program } from '../logs/follow-contain
 
 beforeAll(ensureStack);
 
-/** dockerd as it runs now, and how to start it again just so. */
+/** Returns controls to stop the running dockerd and to start it again with the same command line. */
 function daemon() {
   const pid = Number(readFileSync('/var/run/docker.pid', 'utf8'));
   const [command = '', ...args] = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').slice(0, -1);
@@ -37,7 +37,7 @@ const answers = () =>
     () => false,
   );
 
-test('the engine stops and starts: the screen says so, stays, and tells the truth again; a log goes on where it was', async () => {
+test('the UI reports an engine restart, keeps running and recovers, and a log resumes without gaps', async () => {
   const container = await program('engine', counting(1_000, 600));
   const terminal = openTerminal({ args: ours });
   const engine = daemon();
@@ -65,7 +65,7 @@ test('the engine stops and starts: the screen says so, stays, and tells the trut
   const truth = await terminal.waitFor((screen) => !/reconnecting/i.test(screen) && /etcd1/.test(screen), 10_000);
   within(truth - returned, 5_000);
 
-  // The engine has taken the container down with it; its log goes on with what it writes when it runs again.
+  // The container stopped with the engine. Its log continues when it is started again.
   await container.start();
   await eventually(() => (ran(1) > 100 ? true : null), 15_000);
   expect(log.following.trouble).toBe(null);

@@ -17,7 +17,7 @@ type Row = { readonly name: string; readonly reading: string; readonly ageMs: nu
 const rowsOf = (report: Report): readonly Row[] =>
   [report.etcd, report.patroni, report.redis, report.sentinel].flatMap((system) => [...(system?.members ?? [])]);
 
-/** The monitor as the screen has it, and every view it published. */
+/** Starts a monitor configured as in the UI and returns a growing list of the views it publishes. */
 async function watching() {
   const monitor = createMonitor({
     connect: () => connectEngine({ host: null, env: process.env }),
@@ -42,7 +42,7 @@ async function watching() {
   return views;
 }
 
-/** One of each system; not the Redis master, which a pause of this length fails over. */
+/** Picks one member of each system. The Redis master is avoided, because a pause this long would cause a failover. */
 const victimsIn = ({ etcd, patroni, redis }: Report): readonly string[] => [
   etcd?.leader ?? '',
   patroni?.members.find(({ role }) => role === 'replica')?.name ?? '',
@@ -50,7 +50,7 @@ const victimsIn = ({ etcd, patroni, redis }: Report): readonly string[] => [
   'sentinel2',
 ];
 
-test('paused members of each system turn stale, then failed, and hold up nobody else', async () => {
+test('paused members become stale and then failed, without delaying the readings of other members', async () => {
   const victims = victimsIn((await status()).report);
   const views = await watching();
   const first = views.length;
@@ -65,12 +65,12 @@ test('paused members of each system turn stale, then failed, and hold up nobody 
     );
     within(failedAt - paused, 3_000);
   }
-  // Longer than it took, so that a queue behind the silent members would show.
+  // Keep them paused for longer, so that any queue of probes behind the unresponsive members would show.
   await eventually(() => (Date.now() - paused > 6_000 ? true : null), 7_000);
   const shown = since();
 
   await Promise.all(mends.map((mend) => mend()));
-  // A Sentinel that was held keeps out of everything for 30 s (TILT); one that was started anew does not.
+  // A Sentinel that was paused stays passive for 30 s (TILT mode). Restarting it avoids that.
   await (await containerOf('sentinel2')).restart({ t: 2 });
 
   for (const victim of victims) {
@@ -78,7 +78,7 @@ test('paused members of each system turn stale, then failed, and hold up nobody 
     expect(readings.indexOf('stale')).toBeGreaterThanOrEqual(0);
     expect(readings.indexOf('stale')).toBeLessThan(readings.indexOf('failed'));
   }
-  // How old another row was at the moment when its successor replaced it on screen.
+  // Check the age of every other row at the moment when the next view replaced it.
   for (const [index, { rows, at }] of shown.entries()) {
     const until = shown[index + 1]?.at ?? at;
     for (const { name, ageMs } of rows) {

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { cli, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 
-/** The recording, for which no engine is needed, in a terminal in which a program has died that had all reports on. */
+/** Replays the demo, which needs no engine, in a terminal where a dead program left mouse and focus reports enabled. */
 async function opened(...flags: readonly string[]): Promise<PtyTerminal> {
   const left = String.raw`printf '\033[?1003h\033[?1006h\033[?1004h'; exec "$0" "$@"`;
   const terminal = openTerminal({
@@ -11,13 +11,13 @@ async function opened(...flags: readonly string[]): Promise<PtyTerminal> {
   });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/REPLAY demo[\s\S]*patroni\d ★/);
-  // Nothing but input changes the screen from here on.
+  // Pause playback, so that only input changes the screen from here on.
   terminal.press('p');
   await terminal.waitFor(/stopped/);
   return terminal;
 }
 
-/** Whether the panes show as they did, with nothing over them and nothing said. */
+/** Whether the screen shows the panes as before, with no layer or message on top. */
 const calmAs = (before: string) => (screen: string) => {
   const lines = screen.split('\n');
   return (
@@ -25,7 +25,7 @@ const calmAs = (before: string) => (screen: string) => {
   );
 };
 
-/** A button or the wheel (64 up, 65 down) where that text stands for the first time. */
+/** Returns the report for a click or wheel step (64 up, 65 down) at the first occurrence of the text. */
 function mouseAt(terminal: PtyTerminal, text: string, button = 0): string {
   const lines = terminal.screen().split('\n');
   const row = lines.findIndex((line) => line.includes(text));
@@ -38,7 +38,7 @@ test.each([
   { flags: [], reported: ['mouse reports'] },
   { flags: ['--no-mouse'], reported: [] },
 ])(
-  'of the reports that a program left on only what is used stays on, and nothing afterwards: $flags',
+  'leftover reporting modes are disabled unless they are needed, and all are off after exit: $flags',
   async ({ flags, reported }) => {
     const terminal = await opened(...flags);
     expect(terminal.leftovers().filter((what) => what.includes('reports'))).toEqual(reported);
@@ -49,7 +49,7 @@ test.each([
   },
 );
 
-test('a click selects and the wheel scrolls, whole, in pieces and among keys; only keys act', async () => {
+test('clicks select and the wheel scrolls, whether reports arrive whole, split or mixed with keys', async () => {
   const terminal = await opened();
   const before = terminal.screen();
   terminal.press(`${mouseAt(terminal, 'etcd3     follower')}\r`);
@@ -66,7 +66,7 @@ test('a click selects and the wheel scrolls, whole, in pieces and among keys; on
   await terminal.waitFor(/patroni3 ── /);
 });
 
-/** Of each kind one; taken for keys they would stop, restart, open a shell, go elsewhere in time, quit. */
+/** One report of each kind. If read as keys, they would stop or restart a member, open a shell, move in time or quit. */
 const reports = [
   '\x1b]11;rgb:1e1e/e5e5/eeee\x1b\\',
   '\x1b[M SX\x1b[M#SX',
@@ -77,10 +77,10 @@ const reports = [
   '\x1bP>|tmux 3.5a!q\x1b\\',
 ];
 
-test('what the terminal sends by itself does nothing: whole, in pieces, and in a burst with keys', async () => {
+test('unsolicited terminal reports are ignored, whether they arrive whole, split or mixed with keys', async () => {
   const terminal = await opened();
   const before = terminal.screen();
-  /** What was sent has been read once the keys after it have done their work. */
+  /** Once later keys have taken effect, everything sent before them has been read. */
   const unchanged = async (): Promise<void> => {
     terminal.press('?');
     await terminal.waitFor(/Keys/);
@@ -102,9 +102,9 @@ test('what the terminal sends by itself does nothing: whole, in pieces, and in a
   await unchanged();
 });
 
-test('what the mouse goes on sending until the terminal knows better is not left for the shell', async () => {
+test('mouse reports that are still in flight on exit do not reach the shell', async () => {
   const terminal = await opened();
-  // A trackpad turns the wheel on for a while.
+  // Simulate the inertial scrolling of a trackpad.
   const wheel = setInterval(() => {
     if (terminal.leftovers().includes('mouse reports')) terminal.press('\x1b[<65;5;5M');
   }, 1);

@@ -7,8 +7,8 @@ beforeAll(ensureStack);
 
 const rounds = inject('thorough') ? 10 : 3;
 
-test("a killed container is on screen within 150 ms of the engine's kill event, in the median", async () => {
-  // Event times are the engine's clock, arrivals this process's: one machine, but they must not have drifted apart.
+test("the median delay from the engine's kill event to the screen update is within 150 ms", async () => {
+  // Event times come from the engine's clock and arrival times from this process's, so the two must not have drifted.
   expect(Math.abs(now() - Date.now())).toBeLessThan(10);
   const { report } = await status();
   const victim = report.redis?.members.find(({ role }) => role === 'slave')?.name ?? '';
@@ -22,7 +22,7 @@ test("a killed container is on screen within 150 ms of the engine's kill event, 
     await healthy();
   }, 120_000);
 
-  /** Back, and the stack well again: somebody who kills out of the blue is who waits for it. */
+  /** The container is back and the stack is healthy, so that each kill hits an idle stack. */
   const quiet = (screen: string) => /● OK/.test(screen) && new RegExp(`${victim}\\s+running`).test(screen);
   const exited = new RegExp(`${victim}\\s+exited`);
   const delays: number[] = [];

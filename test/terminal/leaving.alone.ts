@@ -6,7 +6,7 @@ import { within } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-/** The program with its first data on screen. */
+/** Starts paws-top and waits for its first data. */
 async function opened(options: TerminalOptions = {}): Promise<PtyTerminal> {
   const terminal = openTerminal({ args: ours, ...options });
   onTestFinished(() => terminal.close());
@@ -14,7 +14,7 @@ async function opened(options: TerminalOptions = {}): Promise<PtyTerminal> {
   return terminal;
 }
 
-/** Preloaded instead of a hook in the program: throws where nobody catches, when told to. */
+/** Preloads a module that throws an uncaught error on SIGUSR2, so that the program needs no test hook. */
 const faulty = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'throws-on-usr2.ts')}` };
 
 type Way = {
@@ -38,7 +38,7 @@ const ways: readonly Way[] = [
   },
 ];
 
-describe('it ends within 1 s, leaves the terminal as it was, and its exit code says why', () => {
+describe('exits within 1 s, restores the terminal and reports the cause in its exit code', () => {
   for (const { name, leave, code, env = {} } of ways) {
     test(name, async () => {
       const terminal = await opened({ env });
@@ -46,7 +46,7 @@ describe('it ends within 1 s, leaves the terminal as it was, and its exit code s
       const left = now();
       leave(terminal);
       const exit = await terminal.exit;
-      // A signal that isn't caught tells the same as the code a shell makes of it.
+      // Treat an uncaught signal as the exit code that a shell would report for it.
       const codes: Record<string, number> = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 };
       expect(exit.signal === null ? exit.code : codes[exit.signal]).toBe(code);
       within(exit.at - left, 1_000);
@@ -64,7 +64,7 @@ describe('it ends within 1 s, leaves the terminal as it was, and its exit code s
   });
 });
 
-test('q before the first answer ends it just as well', async () => {
+test('q also exits cleanly before the first data arrives', async () => {
   const terminal = openTerminal({ args: ours });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/paws/, 15_000);
@@ -75,7 +75,7 @@ test('q before the first answer ends it just as well', async () => {
   expect(terminal.leftovers()).toEqual([]);
 });
 
-test('an error that ends it is on the screen that is left behind, in one line that can be read', async () => {
+test('a fatal error is readable on the terminal after exit', async () => {
   const terminal = await opened({ env: faulty });
   terminal.signal('SIGUSR2');
   await terminal.exit;

@@ -10,7 +10,7 @@ import { within } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-/** Numbers of the generator's lines, in the order in which they stand. */
+/** Returns the sequence numbers of the generator's lines as they appear in the text. */
 const numbersIn = (text: string): number[] =>
   [...text.matchAll(new RegExp(lineOf, 'g'))].map(([, number]) => Number(number));
 const newestIn = (screen: string): number => Math.max(-1, ...numbersIn(screen));
@@ -18,7 +18,7 @@ const newCount = (screen: string): number => Number(/paused · ([\d ,]+) new/.ex
 const isContiguous = (numbers: readonly number[]): boolean =>
   numbers.every((number, index) => index === 0 || number === (numbers[index - 1] ?? Number.NaN) + 1);
 
-test('2,000 lines a second: followed, searched, held, saved, and the terminal is as it was', {
+test('a log of 2,000 lines per second can be followed, searched, paused and saved, and the terminal is restored', {
   timeout: 60_000,
 }, async () => {
   const generator = await startGenerator({ service: 'flood-t', rate: 2_000, seconds: 40 });
@@ -29,10 +29,10 @@ test('2,000 lines a second: followed, searched, held, saved, and the terminal is
   onTestFinished(() => terminal.close());
   terminal.press('l');
 
-  // It shows lines, the newest at the bottom, and goes on by itself.
+  // The log shows the newest line at the bottom and keeps following.
   await terminal.waitFor((screen) => numbersIn(screen).length > 20);
   const first = newestIn(terminal.screen());
-  // A frame arrives in several pieces: seen in between, it is half the one before.
+  // A frame arrives in several chunks, so wait for a complete one. In between, part of the previous frame still shows.
   const later = await terminal.waitFor((screen) => {
     const numbers = numbersIn(screen);
     return newestIn(screen) > first + 4_000 && numbers.length > 20 && isContiguous(numbers);
@@ -53,7 +53,7 @@ test('2,000 lines a second: followed, searched, held, saved, and the terminal is
   terminal.press('Esc');
   await terminal.waitFor((screen) => !screen.includes('ERROR') && numbersIn(screen).length > 20);
 
-  // Held: what is on screen stays while new lines are counted.
+  // While paused, the screen does not change and new lines are counted.
   terminal.press('f');
   await terminal.waitFor(/paused · [1-9][\d ,]* new/);
   const held = numbersIn(terminal.screen());
@@ -78,6 +78,6 @@ test('2,000 lines a second: followed, searched, held, saved, and the terminal is
   expect(exit.code).toBe(0);
   within(exit.at - left, 1_000);
   expect(terminal.leftovers()).toEqual([]);
-  // No answer of the terminal's is left to be typed at a shell's prompt.
+  // No terminal reply is left unread to appear at the shell prompt.
   expect(terminal.unread()).toBe('');
 });

@@ -7,13 +7,13 @@ import { ensureStack, ours } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
-/** The moment of the past that a screen says it shows, seconds of the day; null: it shows now. */
+/** Returns the past time shown in the header, in seconds since midnight. Null in the live view. */
 function momentOf(screen: string): number | null {
   const [, hours, minutes, seconds] = / PAST (\d\d):(\d\d):(\d\d) /.exec(screen) ?? [];
   return hours === undefined ? null : Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds);
 }
 
-test('by keys: back in time and forth, told from now; changes are refused there; R records to a file', async () => {
+test('keys step back and forward through history, changes are refused in the past, and R records to a file', async () => {
   const state = await mkdtemp(join(tmpdir(), 'paws-past-'));
   onTestFinished(() => rm(state, { recursive: true, force: true }));
   const terminal = openTerminal({ args: [...ours, '--interval', '500'], env: { XDG_STATE_HOME: state } });
@@ -22,7 +22,7 @@ test('by keys: back in time and forth, told from now; changes are refused there;
   terminal.press('R');
   await terminal.waitFor(/● REC/);
 
-  // What was seen meanwhile is there to go back to.
+  // Wait a few seconds, so that there is history to step back into.
   await terminal.waitFor(/● REC [3-9] s/, 10_000);
   terminal.press(',');
   await terminal.waitFor(/ PAST /);

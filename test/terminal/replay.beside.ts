@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { openTerminal, type TerminalOptions } from '../helpers/pty.ts';
 
-/** A machine on which there is no engine. */
+/** Simulates a machine without a container engine. */
 const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock' };
 
 function open(args: readonly string[], options: TerminalOptions = {}) {
@@ -11,7 +11,7 @@ function open(args: readonly string[], options: TerminalOptions = {}) {
   return terminal;
 }
 
-test('replay demo: a failover on screen at once, without any engine, and by keys from incident to incident', async () => {
+test('replay demo starts immediately without an engine, and keys jump between incidents', async () => {
   const begun = Date.now();
   const terminal = open(['replay', 'demo']);
   const shown = await terminal.waitFor(/● OK[\s\S]*REPLAY demo [\s\S]*patroni\d ★/);
@@ -31,7 +31,7 @@ test('replay demo: a failover on screen at once, without any engine, and by keys
   expect(terminal.leftovers()).toEqual([]);
 });
 
-test('without a terminal, or for JSON, it is one report, of that moment', async () => {
+test('without a terminal or with --json, replay prints a single report for the given time', async () => {
   const [replayed, asked] = await Promise.all(
     [
       ['replay', 'demo'],
@@ -45,7 +45,7 @@ test('without a terminal, or for JSON, it is one report, of that moment', async 
   expect((await runCli(['drill', '--from', 'demo'], { env })).stdout).toMatch(/^PASSED +patroni-leader-kill/);
 });
 
-test('who wants a stack and has no engine is told how to get one, and offered the recording', async () => {
+test('up without an engine offers to play the demo recording', async () => {
   const terminal = open(['up']);
   await terminal.waitFor(/Show a recorded failover instead\? \[Y\/n\]/);
   terminal.press('Enter');

@@ -6,7 +6,7 @@ beforeAll(ensureStack);
 
 const everything = [/etcd1/, /patroni1/, /redis1/, /sentinel1/];
 
-/** A whole frame of its size and nothing of another: it fills the height, the key line is last, borders are closed. */
+/** Whether the screen is one complete frame without remnants: full height, footer last and all borders closed. */
 function isTidy(screen: string, rows: number): boolean {
   const lines = screen.split('\n');
   const count = (character: string) => screen.split(character).length - 1;
@@ -20,7 +20,7 @@ function isTidy(screen: string, rows: number): boolean {
   );
 }
 
-test('every size is drawn anew and whole: 120×40, 80×24, 60×15, too small, and back', async () => {
+test('redraws completely after each resize: 120×40, 80×24, 60×15, too small, and back', async () => {
   const terminal = openTerminal({ args: ours, columns: 120, rows: 40 });
   onTestFinished(() => terminal.close());
   const all = (screen: string) => everything.every((pattern) => pattern.test(screen));

@@ -5,7 +5,7 @@ import { within } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-test('the healthy full stack, as JSON', async () => {
+test('reports the healthy full stack as JSON', async () => {
   await healthy();
   const report = await okReport();
   expect(report).toMatchObject({ schema: 1, stack: 'paws', profile: 'full' });
@@ -28,7 +28,7 @@ test('the healthy full stack, as JSON', async () => {
   expect(readings).toEqual(Array(12).fill('ok'));
 });
 
-test('no password of the stack is in what status prints', async () => {
+test('the output of status contains no passwords', async () => {
   const { Config } = await (await containerOf('patroni1')).inspect();
   const secrets = Config.Env.flatMap((entry) => (/PASSWORD=(.+)/.exec(entry)?.[1] ? [entry.split('=')[1] ?? ''] : []));
   expect(secrets.length).toBeGreaterThan(3);
@@ -38,7 +38,7 @@ test('no password of the stack is in what status prints', async () => {
   }
 });
 
-test('a killed replica: exit 1 within 2 s, named; started again: exit 0 and nothing else done by hand', async () => {
+test('status names a killed replica and exits 1 within 2 s, then exits 0 once it is started again', async () => {
   const replica = (await status()).report.patroni?.members.find(({ role }) => role === 'replica')?.name ?? '';
   const undo = await broken('kill', replica);
   const killed = performance.now();
@@ -53,7 +53,7 @@ test('a killed replica: exit 1 within 2 s, named; started again: exit 0 and noth
   await healthy();
 });
 
-test('two etcd members stopped: exit 2, no quorum; started again: exit 0', async () => {
+test('status reports no quorum and exits 2 with two etcd members stopped, then exits 0 once they are started', async () => {
   const undoOne = await broken('stop', 'etcd1');
   const undoOther = await broken('stop', 'etcd2');
   const { stdout } = await eventually(async () => {

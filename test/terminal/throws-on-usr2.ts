@@ -1,4 +1,4 @@
-/** Loaded before the program by `node --import`, so that a fault of its own can be had without one in its code. */
+/** Preloaded with `node --import`, so that tests can crash the program without a hook in its code. */
 process.on('SIGUSR2', () => {
   const error = new Error('thrown on purpose');
   if (process.env.THROWS !== 'later') throw error;

@@ -16,7 +16,7 @@ const keysOf = (pane: string, snapshot: Snapshot) =>
 
 const one = healthySnapshot();
 const alone = { ...one, redis: (one.redis ?? []).slice(0, 2) };
-/** One more master under the same Sentinels. */
+/** A second master monitored by the same Sentinels. */
 const two: Snapshot = {
   ...one,
   redis: (one.redis ?? []).map((node) => {
@@ -38,7 +38,7 @@ const two: Snapshot = {
   }),
 };
 
-test('who is selected stays so when one more cluster comes, and each row can be reached', () => {
+test('row keys stay stable and unique when a second cluster appears', () => {
   const before = keysOf('redis', alone);
   const keys = keysOf('redis', two);
   expect(keys).toEqual(expect.arrayContaining(before));
@@ -47,7 +47,7 @@ test('who is selected stays so when one more cluster comes, and each row can be 
   expect(new Set(keys.map((key) => memberOf(key).name)).size).toBe(6);
 });
 
-test('a member may be called as its place', () => {
+test('a member name may contain @ and a location', () => {
   const at = { ...one, patroni: (one.patroni ?? []).map((node) => ({ ...node, name: `${node.name}@dc1` })) };
   expect(keysOf('patroni', at).map((key) => memberOf(key).name)).toContain('patroni1@dc1');
 });

@@ -96,7 +96,7 @@ test.each([
   [{ speed: 1 }, /REPLAY demo +stopped +1h 30m of 1h 31m/],
   [{ speed: 8 }, /REPLAY demo +stopped 8x/],
   [{ speed: 1, at: range.to }, /REPLAY demo +ended/],
-])('a recording says whether it plays, how fast, and that it is at its end: %o', (said, expected) => {
+])('the header shows whether a replay is playing, its speed and whether it has ended: %o', (said, expected) => {
   const at = { ...play, name: 'demo', ...said };
   const theme = themeFor({ LANG: 'C.UTF-8', NO_COLOR: '1' });
   const [header] = draw({ ...bare, columns: 120, rows: 40, theme, state: replay, now: at.at, play: at }).lines;

@@ -168,7 +168,7 @@ for (const [what, shown] of Object.entries(drillProgress)) {
   });
 }
 
-test('likewise everything of logs', { timeout: 30_000 }, () => {
+test('every line is as wide as the terminal on all log screens', { timeout: 30_000 }, () => {
   const services = ['数据库 😀 很长的名字很长的名字', ...Array.from({ length: 40 }, (_, index) => `service${index}`)];
   const lines = nasty.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
   const logs = fakeLogs(lines, { services, trouble: 'the engine does not answer: '.repeat(10) });
@@ -198,7 +198,7 @@ test('likewise everything of logs', { timeout: 30_000 }, () => {
   }
 });
 
-test('likewise everything of actions', { timeout: 30_000 }, async () => {
+test('every line is as wide as the terminal on all action screens', { timeout: 30_000 }, async () => {
   const actions = fakeActions();
   await actions.refresh();
   const subjects = [target('patroni1'), { ...target('patroni2'), name: wordy }];

@@ -10,7 +10,7 @@ import {
 } from '../../source/ui/drills/drill-words.ts';
 import { cascade, plan, quorumLoss, target } from '../screens/fake-drills.ts';
 
-test('every fault is told in a sentence that names the member and its container', () => {
+test('every fault is described in a sentence that names the member and its container', () => {
   const faults: readonly Fault[] = [
     { kind: 'kill' },
     { kind: 'stop' },
@@ -35,7 +35,7 @@ test('every fault is told in a sentence that names the member and its container'
   for (const sentence of said) expect(sentence).toMatch(/^[A-Z].*patroni2 \(container paws-patroni2-1\).*\.$/);
 });
 
-test('what a drill takes of the tolerance is counted by member, and past it is said', () => {
+test('tolerance use is counted per member, and exceeding the tolerance is reported', () => {
   expect(toleranceText(plan())).toBe('pg −0');
   expect(toleranceText(plan({ fault: { kind: 'patroni-switchover' } }))).toBe('pg −1');
   expect(toleranceText(cascade)).toBe('etcd −0  pg −0  redis −1');
@@ -48,21 +48,21 @@ test('what a drill takes of the tolerance is counted by member, and past it is s
   expect(toleranceText(plan({ breaks: twice }))).toBe('pg −0');
 });
 
-test('when it is mended', () => {
+test('describes when the fault is healed', () => {
   const of = (hold: 'recovered' | 'none' | { ms: number }) => healing({ ...plan().drill, hold }, plan().predictions);
   expect(of('recovered')).toMatch(/as soon as writes go on, at the latest after 60 s/);
   expect(of({ ms: 30_000 })).toMatch(/after 30 s/);
   expect(of('none')).toMatch(/Nothing has to be mended/);
 });
 
-test('a fault in two words', () => {
+test('summarizes the faults and their targets', () => {
   expect(faultWords(cascade)).toBe('kill of etcd1, patroni2 and redis1');
   expect(faultWords(plan({ fault: { kind: 'delay', ms: 100, jitterMs: 0 } }))).toBe('delay of 100 ms on patroni2');
   const two = [...plan().breaks, { fault: { kind: 'pause' } as const, targets: [target('redis1')] }];
   expect(faultWords(plan({ breaks: two }))).toBe('kill of patroni2; pause of redis1');
 });
 
-test('the system that a drill is about, also before anybody is meant', () => {
+test('finds the target system of a drill, even before its targets are resolved', () => {
   expect(systemOf(plan())).toBe('patroni');
   expect(systemOf(cascade)).toBeNull();
   expect(systemOf(plan({ breaks: [{ fault: { kind: 'kill' }, targets: [] }] }))).toBe('patroni');

@@ -21,18 +21,18 @@ const rowsOf = (points: Graph['points'], more: Partial<PlotOptions> = {}, to = n
   plot(graphOf(points, to), { ...options, ...more })?.rows ?? [];
 
 describe('a graph', () => {
-  test('is a line of dots from the bottom of its scale to the top', () => {
+  test('plots rising values as a line of dots from the bottom of the scale to the top', () => {
     const rising = [...Array(20).keys()].map((value) => (value * 8) / 19);
     expect(rowsOf(rising)).toEqual(['     ⣀⡠⠔⠒⠉', '⣀⠤⠔⠊⠉     ']);
   });
 
-  test('has a gap where nothing was read, and nothing before the first point', () => {
+  test('leaves gaps for missing values and before the first point', () => {
     const points = [...Array(4).fill(0), ...Array(4).fill(null), ...Array(4).fill(0)];
     expect(rowsOf(points)).toEqual([' '.repeat(10), '    ⣀⣀  ⣀⣀']);
     expect(rowsOf(points, { braille: false, columns: 20 })).toEqual([' '.repeat(20), '        ▁▁▁▁    ▁▁▁▁']);
   });
 
-  test('loses neither a spike nor a dip of one second among an hour of others', () => {
+  test('keeps a one-second spike or dip visible in an hour of data', () => {
     const hour = Array<number>(3_600).fill(4);
     const [spike, dip] = [hour.with(1_800, 8), hour.with(1_800, 0)];
     const flat = rowsOf(hour, { spanMs: 3_600_000 });
@@ -45,7 +45,7 @@ describe('a graph', () => {
     });
   });
 
-  test('is exactly as wide and high as asked, in braille and in bars', () => {
+  test('has exactly the requested width and height, in braille and in bars', () => {
     const points = Array.from({ length: 600 }, (_, index) => (index % 90 === 3 ? null : 20 + 10 * Math.sin(index / 7)));
     for (const braille of [true, false]) {
       for (let columns = 1; columns < 130; columns += 3) {
@@ -58,7 +58,7 @@ describe('a graph', () => {
     }
   });
 
-  test('stays where it is while its last cell fills, then moves by one cell', () => {
+  test('does not move while its last cell fills, then shifts by one cell', () => {
     const points = Array.from({ length: 600 }, (_, index) => 4 + 4 * Math.sin(index / 20));
     // 20 cells of 30 s.
     const at = (seconds: number) =>
@@ -74,7 +74,7 @@ describe('a graph', () => {
     expect(at(60).map((row) => row.slice(0, 18))).toEqual(before.map((row) => row.slice(2)));
   });
 
-  test('of nothing is none, and what was drawn once is not drawn again', () => {
+  test('is null without data, and is cached for identical input', () => {
     expect(plot(graphOf([]), options)).toBeNull();
     expect(plot(graphOf([null, null]), options)).toBeNull();
     const graph = graphOf([1, 2, 3]);
@@ -82,7 +82,7 @@ describe('a graph', () => {
     expect(plot(graph, { ...options, columns: 11 })).not.toBe(plot(graph, options));
   });
 
-  test('is bars where a terminal has no braille', () => {
+  test('uses bars if the terminal has no braille', () => {
     expect(themeFor({ LANG: 'C.UTF-8', TERM: 'xterm-256color' }).braille).toBe(true);
     expect(themeFor({ LANG: 'C.UTF-8', TERM: 'linux' }).braille).toBe(false);
     expect(themeFor({ LANG: 'C', TERM: 'xterm-256color' }).braille).toBe(false);
@@ -92,7 +92,7 @@ describe('a graph', () => {
 
 describe('a scale', () => {
   const figure = { floor: 10, level: false, binary: false };
-  test('begins at nothing and ends on a number that reads well, at least at the floor', () => {
+  test('starts at zero and ends at a round number no lower than the floor', () => {
     const tops = [0, 3, 10, 11, 53, 99, 101, 1_200].map((highest) => scaleFor(0, highest, figure).top);
     expect(tops).toEqual([10, 10, 10, 15, 60, 100, 150, 1_500]);
     expect(scaleFor(5, 9, figure).bottom).toBe(0);
@@ -101,7 +101,7 @@ describe('a scale', () => {
     ]);
   });
 
-  test('of a level lies around what was read, and a little noise does not fill it', () => {
+  test('for a level metric, brackets the values without magnifying small noise', () => {
     const MiB = 2 ** 20;
     const size = { floor: MiB, level: true, binary: true };
     expect(scaleFor(24.1 * MiB, 27.9 * MiB, size)).toEqual({ bottom: 24 * MiB, top: 28 * MiB });

@@ -9,7 +9,7 @@ import type { Binding } from '../../source/keys/types.ts';
 import { listenIn } from '../../source/ui/listen.ts';
 import { within } from '../helpers/within.ts';
 
-/** What terminals send for a chord (xterm, in its normal modes). */
+/** The bytes that a terminal sends for each key (xterm in its normal modes). */
 const sent: Record<string, string> = {
   up: '\x1b[A',
   down: '\x1b[B',
@@ -69,11 +69,11 @@ for (const binding of bindings as readonly Binding[]) {
   }
 }
 
-test('a burst of keys in one read is as many chords', async () => {
+test('several keys in one read produce one chord each', async () => {
   expect(await press('jjk')).toEqual(['j', 'j', 'k']);
 });
 
-test('reports among the keys are none, in a burst, in pieces, and right behind an Esc', async () => {
+test('terminal reports are not read as keys, whether in a burst, split, or directly after Esc', async () => {
   const click = '\x1b[M S&';
   const colour = '\x1b]11;rgb:1e1e/1e1e/1e1e\x1b\\';
   const sent = `${colour}j${click}\x1b${colour}k\x1b[<0;12;7M\x1b[B${click}q`;
@@ -93,7 +93,7 @@ test('reports among the keys are none, in a burst, in pieces, and right behind a
   }
 });
 
-test('an Esc alone is there before anybody feels it', async () => {
+test('a lone Esc is delivered without noticeable delay', async () => {
   const pressed = performance.now();
   expect(await press('\x1b')).toEqual(['esc']);
   within(performance.now() - pressed, 60);

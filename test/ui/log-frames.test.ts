@@ -12,7 +12,7 @@ async function opened() {
   return { logs, screen, asked: () => questions(screen.raw()) };
 }
 
-test('the terminal is asked after frames of a log, and of nothing else', async () => {
+test('status queries are sent only after log frames', async () => {
   const { screen, asked } = await opened();
   screen.show(viewOf());
   screen.type('jk');
@@ -25,7 +25,7 @@ test('the terminal is asked after frames of a log, and of nothing else', async (
 
   screen.type('l');
   await screen.until(/Containers ──/);
-  // With the next frame on screen, what followed the log's last one is out.
+  // Once the next frame is on screen, the query after the last log frame has been written.
   screen.type('?');
   await screen.until(/Everywhere/);
   const before = asked();
@@ -38,14 +38,14 @@ test('the terminal is asked after frames of a log, and of nothing else', async (
   expect(asked()).toBe(before);
 });
 
-test('lines that come in quick succession are one frame, 120 ms after the one before', async () => {
+test('lines that arrive in quick succession are drawn in one frame, 120 ms after the previous one', async () => {
   const { logs, screen, asked } = await opened();
   screen.type('l');
   await screen.until(/line 0\./);
   screen.pass(1_000);
   logs.put([line(1)]);
   await screen.until(/line 1\./);
-  // Time that passes before the answer would count as the link's.
+  // Wait for the reply first, or the time advanced below would count as link latency.
   const isAsked = () => screen.raw().lastIndexOf('\x1b[5n') > screen.raw().lastIndexOf('line 1.');
   await expect.poll(() => isAsked() && asked() === screen.replies(), { timeout: 3_000 }).toBe(true);
   const timers = screen.timers();
@@ -57,7 +57,7 @@ test('lines that come in quick succession are one frame, 120 ms after the one be
   await expect.poll(() => screen.timers()).toBe(timers);
 });
 
-test('an Esc is an Esc, whatever the terminal answers right behind it', async () => {
+test('Esc is recognized even if a terminal reply follows it immediately', async () => {
   const { screen } = await opened();
   screen.type('l');
   await screen.until(/line 0\./);
@@ -65,7 +65,7 @@ test('an Esc is an Esc, whatever the terminal answers right behind it', async ()
   await screen.until(/Containers ──/);
 });
 
-test('what reads the terminal is left as it was', async () => {
+test('the stdin.read patch is removed on exit', async () => {
   const { screen } = await opened();
   screen.type('l');
   await screen.until(/line 0\./);
@@ -75,7 +75,7 @@ test('what reads the terminal is left as it was', async () => {
   expect(Object.hasOwn(screen.stdin, 'read')).toBe(false);
 });
 
-test('the answer to a search is drawn as soon as it comes', async () => {
+test('a search result is drawn as soon as it arrives', async () => {
   const logs = fakeLogs([line(0)]);
   const listeners = new Set<() => void>();
   let caughtUp = false;

@@ -27,7 +27,7 @@ async function opened(lines: readonly FakeLine[] = failover, options: FakeLogsOp
   return { logs, screen };
 }
 
-test('l shows and follows the logs of what is selected, in every pane; closed, nothing is followed', async () => {
+test("l opens and follows the selected row's log in every pane, and closing it stops the streams", async () => {
   const { logs, screen } = await opened();
   for (const [pane, services] of [
     ['', ['etcd1']],
@@ -44,7 +44,7 @@ test('l shows and follows the logs of what is selected, in every pane; closed, n
   }
 });
 
-test('l over the details of a member shows its logs, and Esc goes back to them', async () => {
+test("a member's log opens from its details, and Esc returns to them", async () => {
   const { logs, screen } = await opened();
   screen.type('3\rm');
   await screen.until(/Logs ── patroni1/);
@@ -53,7 +53,7 @@ test('l over the details of a member shows its logs, and Esc goes back to them',
   await screen.until(/patroni1 ── Patroni/);
 });
 
-test('J goes from an event to the logs of all at its moment, and back to the nearest event', async () => {
+test('J jumps from an event to all logs at that time, and back to the nearest event', async () => {
   const { logs, screen } = await opened();
   screen.type('5kkJ');
   const around = await screen.until(/Logs ── all 13 services · paused/);
@@ -62,13 +62,13 @@ test('J goes from an event to the logs of all at its moment, and back to the nea
   screen.type('J');
   await screen.until(/Timeline/);
   expect(logs.chosen.at(-1)).toEqual([]);
-  // From the event that is selected now, to the same lines: l is about its subject alone.
+  // From the now selected event, l opens the same time but only for the event's subject.
   screen.type('l');
   await screen.until(/Logs ── patroni2 · paused/);
   expect(logs.chosen.at(-1)).toEqual(['patroni2']);
 });
 
-test('among all events one is selected, and J goes to the logs around it', async () => {
+test('J on the events screen opens the logs around the selected event', async () => {
   const { logs, screen } = await opened();
   screen.type('vkkJ');
   expect(await screen.until(/Logs ── all 13 services · paused/)).toMatch(/── killed/);
@@ -79,7 +79,7 @@ test('among all events one is selected, and J goes to the logs around it', async
   expect(logs.chosen).toEqual([null, [], ['patroni1']]);
 });
 
-test('lines of the moment are waited for while streams are still read', async () => {
+test('the jump to a time keeps adjusting while the backlog is being read', async () => {
   const { logs, screen } = await opened([], { states: { patroni3: 'reading' } });
   screen.type('5gJ');
   await screen.until(/Logs ── all 13 services · following/);
@@ -94,7 +94,7 @@ test('lines of the moment are waited for while streams are still read', async ()
   expect(screen.raw()).toContain(Buffer.from('nearer still').toString('base64'));
 });
 
-test('a search is counted while it is typed, and a bad one says so at once', async () => {
+test('hits are counted while a search is typed, and an invalid pattern shows an error immediately', async () => {
   const { logs, screen } = await opened();
   screen.type('lsa\r/leader(');
   await screen.until(/\/leader\(▏.*not a regular expression/);
@@ -108,7 +108,7 @@ test('a search is counted while it is typed, and a bad one says so at once', asy
   expect(logs.finder.state).toBeNull();
 });
 
-test('only keys that can do something now are shown', async () => {
+test('the footer shows only the keys that are currently enabled', async () => {
   const { screen } = await opened();
   expect(screen.text()).not.toMatch(/F only matches/);
   screen.type('l');
@@ -120,7 +120,7 @@ test('only keys that can do something now are shown', async () => {
   await screen.until(/\[\] context/);
 });
 
-test('keys of one burst each act on what the one before has left, also while lines come in', async () => {
+test('each key in a burst acts on the result of the previous one, even while lines arrive', async () => {
   const { logs, screen } = await opened(numbered(3_000));
   screen.type('l');
   await screen.until(/line 2999\./);
@@ -133,7 +133,7 @@ test('keys of one burst each act on what the one before has left, also while lin
   await screen.until(/line 3000\./);
 });
 
-test('^S saves what is shown to a file that only its owner can read, and says where', async () => {
+test('^S saves the shown lines to a file and reports its path', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-log-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const { screen } = await opened(numbered(50));
@@ -151,7 +151,7 @@ test('^S saves what is shown to a file that only its owner can read, and says wh
   expect(texts).toEqual([4, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49].map((number) => `line ${number}.`));
 });
 
-test('a time that is none is said where it was typed', async () => {
+test('an invalid time shows an error in the prompt', async () => {
   const { screen } = await opened(numbered(50));
   screen.type('lT25:00\r');
   await screen.until(/✖ a time is 21:04/);
@@ -162,7 +162,7 @@ test('a time that is none is said where it was typed', async () => {
   expect(screen.raw()).toContain(Buffer.from('line 20.').toString('base64'));
 });
 
-test('a marker stands among the lines, and clearing forgets them', async () => {
+test('a marker appears among the lines, and clearing empties the buffer', async () => {
   const { logs, screen } = await opened(numbered(50));
   screen.type('lM');
   await screen.until(/── marker 21:04:11\.000 ──/);
@@ -171,7 +171,7 @@ test('a marker stands among the lines, and clearing forgets them', async () => {
   expect(logs.buffer.size).toBe(0);
 });
 
-test('the palette has the commands of logs over a log, and only those that can do something', async () => {
+test('the palette offers the log commands while a log is open', async () => {
   const { screen } = await opened();
   screen.type('l:');
   await screen.until(/: ▏/);
@@ -181,7 +181,7 @@ test('the palette has the commands of logs over a log, and only those that can d
   await screen.until(/Go to time ──/);
 });
 
-test('what comes while the first log is made waits for it, and keeps its order', async () => {
+test('input that arrives while the first log is loading is queued and keeps its order', async () => {
   const made = Promise.withResolvers<Logs>();
   const screen = await openScreen({ logs: () => made.promise });
   screen.type('l/leader\rk');
@@ -195,7 +195,7 @@ test('what comes while the first log is made waits for it, and keeps its order',
   expect(await screen.until(/Logs ── etcd1 · paused/)).toMatch(/\/leader/);
 });
 
-test('logs that cannot be made are said to be so, and the next key is another try', async () => {
+test('a failure to load logs is shown, and the next key press retries', async () => {
   let tries = 0;
   const screen = await openScreen({
     async logs() {
@@ -210,7 +210,7 @@ test('logs that cannot be made are said to be so, and the next key is another tr
   expect(await screen.until(/Logs ── etcd1/)).not.toMatch(/replaced/);
 });
 
-test('without logs there is neither key nor word of them', async () => {
+test('without logs, their keys do nothing and the help does not mention them', async () => {
   const screen = await openScreen();
   screen.type('l?');
   const help = await screen.until(/Everywhere/);

@@ -52,7 +52,7 @@ const states: Record<string, UiState> = {
   levels: { ...following, layers: [...following.layers, { kind: 'log-levels', index: 2, changed: false }] },
 };
 
-/** Where a line may go on over several rows. */
+/** The states in which a line can wrap over several rows. */
 const wraps: ReadonlySet<string> = new Set(['events', 'wrapped log']);
 
 const view = viewOf(healthySnapshot(), events);
@@ -77,14 +77,14 @@ const frame = (state: UiState, [columns, rows]: readonly [number, number]) => {
   return draw(model);
 };
 const plain = (line: string | undefined): string => (line ?? '').replaceAll(/\x1b\[[\d;]*m/g, '');
-/** What stands out as selected on top, of several rows the first. */
+/** Returns the highlighted text of the top layer; its first row if it spans several. */
 function pickedIn(lines: readonly string[]): string {
   const picked = lines.map((line) => plain(/\x1b\[7m(.*?)\x1b\[27m/.exec(line)?.[1]));
   const last = picked.findLastIndex((text) => text !== '');
   return picked[picked.findLastIndex((text, row) => row < last && text === '') + 1] ?? '';
 }
 
-/** The line on which what goes on in this one began; what began above the screen has none. */
+/** Returns the first row of the wrapped line at `row`, or undefined if that line starts above the screen. */
 function beginning(lines: readonly string[], row: number): string | undefined {
   const texts = lines.slice(2, row + 1).map(plain);
   return texts.findLast((text) => /\d\d:\d\d:\d\d/.test(text));
@@ -122,7 +122,7 @@ for (const [name, state] of Object.entries(states)) {
   });
 }
 
-test('the wheel moves a selection by one, a text by three lines, and stops at the ends', () => {
+test('the wheel moves a selection by one row and text by three lines, and stops at the ends', () => {
   const size = [120, 40] as const;
   const turned = (state: UiState, by: 1 | -1) => wheeled(state, by, frame(state, size).shown);
   expect(pickedIn(frame(turned(initialState, 1), size).lines)).toMatch(/^etcd2/);
@@ -131,7 +131,7 @@ test('the wheel moves a selection by one, a text by three lines, and stops at th
   expect(turned(over({ kind: 'events', top: 10, filter: '' }), -1).layers).toMatchObject([{ top: 7 }]);
 });
 
-test('the wheel scrolls a log: up it stops following, down at the newest line it follows again', () => {
+test('scrolling a log up pauses following, and scrolling down to the newest line resumes it', () => {
   const size = [120, 40] as const;
   const lastLine = (state: UiState) =>
     /line (\d+)\.[^\n]*\n[^\n]*$/.exec(frame(state, size).lines.slice(0, -1).map(plain).join('\n'))?.[1];
@@ -145,7 +145,7 @@ test('the wheel scrolls a log: up it stops following, down at the newest line it
   expect(state).toEqual(following);
 });
 
-test('nothing moves in a dialog that only asks', () => {
+test('the mouse has no effect in a confirmation dialog', () => {
   const confirm = over({ kind: 'confirm', plan: plan(), typed: 'patroni', trouble: null });
   const { shown } = frame(confirm, [80, 24]);
   for (let row = 0; row < 24; row += 1) {

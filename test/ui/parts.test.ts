@@ -23,13 +23,13 @@ const samples = [
 ];
 
 describe('text', () => {
-  test('fills exactly, whatever the text', () => {
+  test('is padded to exactly the requested width for any input', () => {
     for (const sample of samples) {
       for (let columns = 0; columns < 12; columns += 1) expect(stringWidth(fill(clean(sample), columns))).toBe(columns);
     }
   });
 
-  test('cuts only what is too long, and says so', () => {
+  test('is truncated with an ellipsis only if it is too long', () => {
     expect(cut('abcdef', 6)).toBe('abcdef');
     expect(cut('abcdef', 5)).toBe('abcd…');
     expect(cut('数据库', 5)).toBe('数据…');
@@ -39,19 +39,19 @@ describe('text', () => {
     expect(ending('a数据库', 6)).toBe('…据库');
   });
 
-  test('wraps between words, and within one that is too long', () => {
+  test('wraps between words, and inside a word that is too long', () => {
     expect(wrap('one two three', 8)).toEqual(['one two', 'three']);
     expect(wrap('abcdefghij', 4)).toEqual(['abcd', 'efgh', 'ij']);
     expect(wrap('short', 80)).toEqual(['short']);
   });
 
-  test('escape sequences and controls are gone', () => {
+  test('has escape sequences and control characters removed', () => {
     expect(clean('a\u001b[31mb\u0007\u0000c\u202ed')).toBe('abcd');
   });
 });
 
 describe('lines', () => {
-  test('are exactly as wide as asked', () => {
+  test('have exactly the requested width', () => {
     for (const columns of [1, 5, 20, 80]) {
       expect(stringWidth(paintLine([span('数据'), span('bold', 'strong'), span('x'.repeat(30))], columns, theme))).toBe(
         columns,
@@ -93,7 +93,7 @@ describe('tables', () => {
     section({ columns, rows, key: (row) => row.name, trouble: () => null, sort });
   const text = (spans: readonly { text: string }[]) => spans.map((part) => part.text).join('');
 
-  test('leave out the least important column where it is narrow, and never exceed the width', () => {
+  test('drop the least important column when narrow, and never exceed the width', () => {
     expect(text(table().header(40))).toMatch(/NAME.*EXTRA.*V/);
     expect(text(table().header(14))).toMatch(/NAME.*V/);
     expect(text(table().header(14))).not.toMatch(/EXTRA/);
@@ -103,21 +103,21 @@ describe('tables', () => {
     }
   });
 
-  test('sort by number and by natural name, what has no value last either way', () => {
+  test('sort numerically and in natural name order, with missing values last in both directions', () => {
     expect(table({ column: 'name', descending: false }).keys).toEqual(['a', 'b9', 'b10']);
     expect(table({ column: 'value', descending: false }).keys).toEqual(['b10', 'a', 'b9']);
     expect(table({ column: 'value', descending: true }).keys).toEqual(['a', 'b10', 'b9']);
     expect(table({ column: 'gone', descending: true }).keys).toEqual(['b10', 'b9', 'a']);
   });
 
-  test('are sorted by names from the first on, by figures from the largest on', () => {
+  test('sort names ascending and numbers descending by default', () => {
     expect(table().sortable).toEqual([
       { column: 'name', title: 'NAME', descending: false },
       { column: 'value', title: 'V', descending: true },
     ]);
   });
 
-  test('have room for the arrow beside a title that is as wide as its column', () => {
+  test('fit the sort arrow even if the title fills its column', () => {
     const wide = columns.map((column) => (column.id === 'name' ? column : { ...column, title: 'FULL', width: 4 }));
     for (const width of [16, 44, 80]) {
       const sortedBy = (sort?: Sort) =>
@@ -127,7 +127,7 @@ describe('tables', () => {
     }
   });
 
-  test('take the longest wording of trouble that fits', () => {
+  test('show the longest problem wording that fits', () => {
     const troubled = section({
       columns,
       rows,
@@ -140,7 +140,7 @@ describe('tables', () => {
   });
 });
 
-test('a sparkline condenses, leaves gaps, and is calm where little happens', () => {
+test('a sparkline downsamples, leaves gaps for missing values and stays flat for small ones', () => {
   expect(sparkline([0, 5, 10], 3, 3, 10)).toBe('▁▅█');
   expect(sparkline([0, 1, 0.5], 3, 3, 10)).toBe('▁▁▁');
   expect(sparkline([10, null, 10], 3, 3, 10)).toBe('█ █');
@@ -149,21 +149,21 @@ test('a sparkline condenses, leaves gaps, and is calm where little happens', () 
 });
 
 describe('filters', () => {
-  test('are text, or a regular expression where they read like one', () => {
+  test('match as text, or as a regular expression if they look like one', () => {
     expect(filterFor('ETCD').matches('paws-etcd1')).toBe(true);
     expect(filterFor('^etcd').matches('paws-etcd1')).toBe(false);
     expect(filterFor('a.c').matches('a.c')).toBe(true);
     expect(filterFor('').matches('')).toBe(true);
   });
 
-  test('a bad expression is matched as text and named', () => {
+  test('match an invalid expression as text and report the error', () => {
     const filter = filterFor('a(');
     expect(filter.matches('xa(y')).toBe(true);
     expect(filter.matches('xay')).toBe(false);
     expect(filter.problem).toMatch(/Unterminated group/);
   });
 
-  test('fuzzy matches need all letters in order, and like beginnings', () => {
+  test('fuzzy matches need all letters in sequence and prefer prefixes', () => {
     expect(fuzzyScore('xyz', 'hold')).toBeNull();
     expect(fuzzyScore('ho', 'hold') ?? 0).toBeGreaterThan(fuzzyScore('ho', 'show other') ?? 0);
   });
@@ -172,7 +172,7 @@ describe('filters', () => {
 describe('layout', () => {
   const panes = ['containers', 'etcd', 'patroni', 'redis', 'timeline'];
   const needs = { containers: 14, etcd: 4, patroni: 4, redis: 9, timeline: 30 };
-  test('uses every line and column, at any size', () => {
+  test('uses every line and column at any size', () => {
     for (let rows = 15; rows < 80; rows += 1) {
       for (const columns of [60, 76, 100, 170, 250]) {
         for (const zoomed of [true, false]) {
@@ -192,7 +192,7 @@ describe('layout', () => {
     }
   });
 
-  test('hundreds of containers leave the members and the timeline their place', () => {
+  test('keeps room for the members and the timeline with hundreds of containers', () => {
     const options = { columns: 120, rows: 40, lines: 38, panes, focused: 'etcd', zoomed: false } as const;
     const { bands } = layoutFor({ ...options, needs: { ...needs, containers: 301 } });
     expect(bands).toHaveLength(3);
@@ -201,14 +201,14 @@ describe('layout', () => {
   });
 });
 
-test('the locale decides on glyphs: LC_ALL before LC_CTYPE before LANG', () => {
+test('the locale selects the glyphs: LC_ALL overrides LC_CTYPE, which overrides LANG', () => {
   expect(themeFor({ LANG: 'en_US.UTF-8' }).ascii).toBe(false);
   expect(themeFor({ LANG: 'en_US.UTF-8', LC_ALL: 'C' }).ascii).toBe(true);
   expect(themeFor({ LANG: 'C', LC_CTYPE: 'C.utf8' }).ascii).toBe(false);
   expect(themeFor({ LANG: '' }).ascii).toBe(process.platform !== 'darwin');
 });
 
-test('in ASCII a line keeps its width', () => {
+test('a line keeps its width when converted to ASCII', () => {
   const { encode } = themeFor({ LANG: 'C' });
   expect(encode('│ ★ 数 ▁█ – …')).toBe('| * ?? _# - ~');
 });

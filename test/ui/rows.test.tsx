@@ -2,18 +2,18 @@ import { render } from 'ink-testing-library';
 import { expect, test } from 'vitest';
 import { Rows } from '../../source/ui/frame/Rows.tsx';
 
-test('each line is a row, as it is painted', () => {
+test('renders each line unchanged as one row', () => {
   const lines = ['first', '\u001b[1mbold\u001b[22m │ ▁▂▃', '  indented'];
   expect(render(<Rows lines={lines} />).lastFrame()).toBe(lines.join('\n'));
 });
 
-test('a changed line shows, although nothing that Ink measures has changed', () => {
+test('renders a changed line even though the text that Ink measures is the same', () => {
   const { lastFrame, rerender } = render(<Rows lines={['one', 'two']} />);
   rerender(<Rows lines={['one', 'TWO, and longer than before']} />);
   expect(lastFrame()).toBe('one\nTWO, and longer than before');
 });
 
-test('rows come and go', () => {
+test('adds and removes rows', () => {
   const { lastFrame, rerender } = render(<Rows lines={['a', 'b']} />);
   rerender(<Rows lines={['a', 'b', 'c']} />);
   expect(lastFrame()).toBe('a\nb\nc');

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { View } from '../../source/monitor/types.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
-describe('every way out restores the terminal and tells why', () => {
+describe('every exit path restores the terminal and returns the matching exit code', () => {
   test('q', async () => {
     const screen = await openScreen();
     expect(screen.leftovers()).toContain('alternate screen');
@@ -12,14 +12,14 @@ describe('every way out restores the terminal and tells why', () => {
     await settled(screen);
   });
 
-  test('Ctrl+C, also while typing', async () => {
+  test('Ctrl+C, even while typing', async () => {
     const screen = await openScreen();
     screen.type('/abc\x03');
     expect(await screen.ended).toBe(0);
     await settled(screen);
   });
 
-  test('Ctrl+C, also behind a key whose screen never comes', async () => {
+  test('Ctrl+C, even after a key whose screen never finishes loading', async () => {
     const screen = await openScreen({ logs: () => new Promise(() => {}) });
     screen.type('lj');
     screen.type('\x03');
@@ -27,7 +27,7 @@ describe('every way out restores the terminal and tells why', () => {
     await settled(screen);
   });
 
-  test('an error while drawing, which is then printed', async () => {
+  test('a rendering error, which is then printed', async () => {
     const screen = await openScreen();
     screen.show({ ...viewOf(), report: null } as unknown as View);
     expect(await screen.ended).toBe(1);
@@ -35,13 +35,13 @@ describe('every way out restores the terminal and tells why', () => {
     expect(screen.errors()).toMatch(/TypeError/);
   });
 
-  test('the input ends', async () => {
+  test('end of input', async () => {
     const screen = await openScreen();
     screen.stdin.end();
     expect(await screen.ended).toBe(129);
   });
 
-  test('the terminal is gone', async () => {
+  test('a closed terminal', async () => {
     const screen = await openScreen();
     screen.stdout.emit('error', Object.assign(new Error('write EIO'), { code: 'EIO' }));
     expect(await screen.ended).toBe(129);
@@ -49,25 +49,25 @@ describe('every way out restores the terminal and tells why', () => {
   });
 });
 
-test('TERM=dumb gets one line and no screen', async () => {
+test('TERM=dumb prints one line instead of starting the UI', async () => {
   await expect(openScreen({ env: { TERM: 'dumb' } })).rejects.toThrow(/TERM=dumb.*paws-top status/);
 });
 
-test('the first frame comes before anything else is started', async () => {
+test('the first frame is drawn before anything else starts', async () => {
   const screen = await openScreen({ view: null });
   expect(screen.text()).toMatch(/1 Containers/);
   expect(screen.calls.firstFrame).toBe(1);
 });
 
-test('fetch is back once ink is loaded', async () => {
+test('fetch is restored after Ink has loaded', async () => {
   await openScreen();
   expect(typeof globalThis.fetch).toBe('function');
 });
 
-test('listeners on the process are gone afterwards', async () => {
+test('process listeners are removed on exit', async () => {
   const events = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGCONT', 'uncaughtException', 'unhandledRejection'];
   const counts = () => events.map((event) => process.listenerCount(event));
-  // Those of the test before go with the next turn of the event loop.
+  // The previous test's listeners are removed on the next event loop turn.
   await setImmediate();
   const before = counts();
   const screen = await openScreen();
@@ -77,7 +77,7 @@ test('listeners on the process are gone afterwards', async () => {
   await expect.poll(counts).toEqual(before);
 });
 
-/** What is written at the end has reached the emulator. */
+/** Waits until the final output has reached the emulator and restored its modes. */
 async function settled(screen: Awaited<ReturnType<typeof openScreen>>): Promise<void> {
   await expect.poll(() => screen.leftovers()).toEqual([]);
 }

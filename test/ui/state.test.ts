@@ -37,7 +37,7 @@ describe('moving', () => {
     expect(selected(press(initialState, { ui: 'jump', to: 'last' }, { ui: 'page', by: -0.5 }))).toBe('d');
   });
 
-  test('stays with its row when rows move, and in its place when the row goes', () => {
+  test('keeps the selected row when rows are reordered, and the position when the row disappears', () => {
     const state = settled(press(initialState, { ui: 'move', by: 2 }), shown.keys);
     expect(settled(state, shown.keys)).toBe(state);
     expect(selectedKey(state, ['c', 'a'])).toBe('c');
@@ -46,7 +46,7 @@ describe('moving', () => {
     expect(selectedKey(state, [])).toBeUndefined();
   });
 
-  test('the first row, once it was shown as selected, stays so; under a filter that hides it, the first match is', () => {
+  test('pins the default selection once shown, and selects the first match if a filter hides it', () => {
     const state = settled(press(initialState, { ui: 'jump', to: 'last' }), shown.keys);
     expect(selectedKey(insert(press(state, { ui: 'filter' }), 'x'), ['a', 'b'])).toBe('a');
     expect(selectedKey(settled(initialState, shown.keys), ['b', 'a'])).toBe('a');
@@ -54,18 +54,18 @@ describe('moving', () => {
     expect(settled(timeline, shown.keys)).toBe(timeline);
   });
 
-  test('in the timeline the newest is selected until somebody moves', () => {
+  test('selects the newest event in the timeline until the user moves', () => {
     const state = press(initialState, { ui: 'pane', to: 'timeline' });
     expect(selected(state)).toBe('e');
   });
 
-  test('in a list without rows nothing happens', () => {
+  test('does nothing in an empty list', () => {
     expect(reduce(initialState, { ui: 'move', by: 1 }, { ...shown, keys: [] })).toBe(initialState);
   });
 });
 
 describe('panes', () => {
-  test('Tab goes round, leaving out what the stack does not have', () => {
+  test('Tab cycles through the panes, skipping those that the stack does not have', () => {
     const some: Shown = { ...shown, panes: ['containers', 'redis', 'timeline'] };
     const next = reduce(initialState, { ui: 'pane-step', by: 1 }, some);
     expect(next.pane).toBe('redis');
@@ -74,8 +74,8 @@ describe('panes', () => {
   });
 });
 
-describe('Esc unwinds', () => {
-  test('typing, then the filter, then the top layer, then full screen', () => {
+describe('Esc steps back', () => {
+  test('ends typing, then clears the filter, then closes the top layer, then leaves full screen', () => {
     let state = press(initialState, { ui: 'zoom' }, { ui: 'open' }, { ui: 'filter' });
     state = insert(state, 'etcd');
     expect([state.typing, filterOf(state), state.layers.length, state.zoomed]).toEqual([true, 'etcd', 1, true]);
@@ -90,7 +90,7 @@ describe('Esc unwinds', () => {
     expect(press(state, { ui: 'back' }).ended).toBe(false);
   });
 
-  test('a held screen goes on after the filter is gone, before anything closes', () => {
+  test('releases a held screen after clearing the filter and before closing a layer', () => {
     let state = insert(press(initialState, { ui: 'hold' }, { ui: 'help' }, { ui: 'filter' }), 'x');
     state = press(state, { ui: 'back' }, { ui: 'back' });
     expect([filterOf(state), state.holding, isEnabled(state, { ui: 'back' })]).toEqual(['', true, true]);
@@ -98,13 +98,13 @@ describe('Esc unwinds', () => {
     expect([state.holding, state.layers.length]).toEqual([false, 1]);
   });
 
-  test('a palette closes at once', () => {
+  test('closes the palette immediately', () => {
     expect(press(initialState, { ui: 'palette' }, { ui: 'back' }).layers).toEqual([]);
   });
 });
 
 describe('quitting', () => {
-  test('q closes the top layer and quits at the root', () => {
+  test('q closes the top layer, and quits from the overview', () => {
     const state = press(initialState, { ui: 'help' }, { ui: 'quit' });
     expect([state.layers.length, state.ended]).toEqual([0, false]);
     expect(press(state, { ui: 'quit' }).ended).toBe(true);
@@ -116,7 +116,7 @@ describe('quitting', () => {
 });
 
 describe('filters', () => {
-  test('each pane has its own', () => {
+  test('each pane has its own filter', () => {
     const state = press(
       insert(press(initialState, { ui: 'filter' }), 'x'),
       { ui: 'accept' },
@@ -126,14 +126,14 @@ describe('filters', () => {
     expect(filterOf(press(state, { ui: 'pane', to: 'containers' }))).toBe('x');
   });
 
-  test('what is typed after / takes the place of what was there; Enter alone keeps it, Backspace goes on with it', () => {
+  test('typing after / replaces the existing filter; Enter keeps it and Backspace edits it', () => {
     const kept = press(insert(press(initialState, { ui: 'filter' }), 'etcd'), { ui: 'accept' }, { ui: 'filter' });
     expect(filterOf(press(kept, { ui: 'accept' }))).toBe('etcd');
     expect(filterOf(insert(insert(kept, 'r'), 'e'))).toBe('re');
     expect(filterOf(insert(press(kept, { ui: 'erase' }), '1'))).toBe('etc1');
   });
 
-  test('Backspace takes a whole character, ^U everything', () => {
+  test('Backspace deletes a whole character and ^U deletes everything', () => {
     const state = insert(press(initialState, { ui: 'filter' }), 'ab😀');
     expect(filterOf(press(state, { ui: 'erase' }))).toBe('ab');
     expect(filterOf(press(state, { ui: 'erase-all' }))).toBe('');
@@ -143,20 +143,20 @@ describe('filters', () => {
 describe('sorting', () => {
   const choose = (state: UiState) => press(state, { ui: 'sort' }, { ui: 'accept' });
 
-  test('the same column again reverses, and again', () => {
+  test('choosing the same column again reverses the order each time', () => {
     const once = choose(initialState);
     expect(once.sorts.containers).toEqual({ column: 'name', descending: false });
     expect(choose(once).sorts.containers).toEqual({ column: 'name', descending: true });
     expect(choose(choose(once)).sorts.containers).toEqual({ column: 'name', descending: false });
   });
 
-  test('a figure starts with the largest, and the same column again reverses', () => {
+  test('a numeric column sorts descending first, and choosing it again reverses the order', () => {
     const byCpu = press(initialState, { ui: 'sort' }, { ui: 'move', by: 1 }, { ui: 'accept' });
     expect(byCpu.sorts.containers).toEqual({ column: 'cpu', descending: true });
     expect(choose(byCpu).sorts.containers).toEqual({ column: 'cpu', descending: false });
   });
 
-  test('the menu opens on the column sorted by; s goes to the next, and round', () => {
+  test('the menu opens at the current sort column, and s cycles through the columns', () => {
     const byCpu = press(initialState, { ui: 'sort' }, { ui: 'move', by: 1 }, { ui: 'accept' });
     expect(byCpu.sorts.containers?.column).toBe('cpu');
     expect(press(byCpu, { ui: 'sort' }).layers.at(-1)).toMatchObject({ kind: 'sort', index: 1 });
@@ -169,23 +169,23 @@ describe('sorting', () => {
 });
 
 describe('layers', () => {
-  test('scroll within their lines', () => {
+  test('scrolling stops at the ends of the content', () => {
     const help = press(initialState, { ui: 'help' }, { ui: 'jump', to: 'last' });
     expect(help.layers.at(-1)).toMatchObject({ top: 8 });
     expect(press(help, { ui: 'move', by: 1 }).layers.at(-1)).toMatchObject({ top: 8 });
     expect(press(help, { ui: 'page', by: -1 }).layers.at(-1)).toMatchObject({ top: 6 });
   });
 
-  test('events open at their end, and from the timeline by Enter', () => {
+  test('the events screen opens at its end, and Enter on the timeline opens it', () => {
     expect(press(initialState, { ui: 'events' }).layers.at(-1)).toMatchObject({ kind: 'events', top: Infinity });
     expect(press(initialState, { ui: 'pane', to: 'timeline' }, { ui: 'open' }).layers.at(-1)?.kind).toBe('events');
   });
 
-  test('their own key closes them again', () => {
+  test("a layer's own key closes it again", () => {
     expect(press(initialState, { ui: 'help' }, { ui: 'help' }).layers).toEqual([]);
   });
 
-  test('what they cannot do is not enabled', () => {
+  test('pane keys are disabled while a layer is open', () => {
     const help = press(initialState, { ui: 'help' });
     for (const ui of ['open', 'sort', 'stopped', 'zoom'] as const) {
       expect([ui, isEnabled(help, { ui })]).toEqual([ui, false]);
@@ -196,7 +196,7 @@ describe('layers', () => {
   });
 });
 
-test('while text is typed, no key throws away what it is typed into, or for', () => {
+test('while text is being typed, keys that would discard it or clear the log are disabled', () => {
   const log = openedLog({ ...initialState, logs: true }, null, null);
   for (const state of [press(initialState, { ui: 'filter' }), press(initialState, { ui: 'palette' })])
     expect(isEnabled(state, { ui: 'pane-step', by: 1 })).toBe(false);
@@ -205,7 +205,7 @@ test('while text is typed, no key throws away what it is typed into, or for', ()
   expect(isEnabled(log, { ui: 'log-clear' })).toBe(true);
 });
 
-test('scopes follow what is on top', () => {
+test('key scopes follow the top layer', () => {
   expect(scopesOf(initialState)).toEqual(['list', 'global']);
   expect(scopesOf(press(initialState, { ui: 'filter' }))[0]).toBe('text');
   expect(scopesOf(press(initialState, { ui: 'palette' }))[0]).toBe('text');

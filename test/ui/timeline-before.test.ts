@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { eventSpans } from '../../source/ui/overview/timeline.ts';
 import { eventOf } from '../helpers/events.ts';
 
-test('what was before the start is faint and marked, and takes the same columns', () => {
+test('events from before startup are dimmed and marked, and use the same columns', () => {
   const killed = { level: 'bad', text: 'redis1 killed', subject: 'redis1' } as const;
   const [before, since] = [eventOf({ ...killed, id: -1 }), eventOf({ ...killed, id: 1 })].map((event) =>
     eventSpans(event, 80),

@@ -10,7 +10,7 @@ const line = (path: string, value: unknown, kind: Parameters<typeof fieldOf>[1] 
   return `${name}: ${shown(value, unit, now)}`;
 };
 
-test('a figure has the name of its graph, and is written as there', () => {
+test('a metric field uses the label and format of its graph', () => {
   expect(line('cpuPercent', 3.876, 'containers')).toBe('cpu: 3.9 %');
   expect(line('memoryBytes', 25_439_693, 'containers')).toBe('memory: 24M');
   expect(line('memoryBytes', 1_200_000, 'redis')).toBe('data: 1.1M');
@@ -18,7 +18,7 @@ test('a figure has the name of its graph, and is written as there', () => {
   expect(line('tps', 41.3, 'patroni')).toBe('transactions: 41/s');
 });
 
-test('any other field is called by its words, its unit stands at the value', () => {
+test('other fields are labelled from their name, with the unit shown next to the value', () => {
   expect(line('memoryLimitBytes', 201_326_592)).toBe('memory limit: 192M');
   expect(line('exitCode', null)).toBe('exit code: –');
   expect(line('raftIndex', 18_204)).toBe('raft index: 18 204');
@@ -31,23 +31,23 @@ test('any other field is called by its words, its unit stands at the value', () 
   expect(line('tags.myBytes', 7)).toBe('tag myBytes: 7');
 });
 
-test('roles are those of the panes', () => {
+test('roles are named as in the panes', () => {
   expect(line('role', 'sync_standby')).toBe('role: sync standby');
   expect(line('role', 'slave')).toBe('role: replica');
   expect(line('flags', ['slave', 's_down'])).toBe('flags: replica, s_down');
 });
 
-test('moments have their age, and their date where it is another day', () => {
+test('timestamps show their age, and their date if it is not today', () => {
   expect(line('startedAt', now - 120_000)).toBe('started: 21:02:11 (2m ago)');
   expect(line('history.at', now - 86_400_000)).toBe('history at: 2026-01-14 21:04:11 (1d ago)');
   expect(line('at', 5)).toBe('at: 5');
 });
 
-test('nothing, an empty text and an empty list are told apart', () => {
+test('null, an empty string and an empty list are formatted differently', () => {
   expect([null, '', [], false].map((value) => shown(value, null, now))).toEqual(['–', '(empty)', 'none', 'no']);
 });
 
-test('lists of plain things are tables, lists of things with lists have a block each', () => {
+test('lists of flat objects become tables, and nested objects get one block each', () => {
   const peers = [
     { address: 'a:1', flags: ['slave', 's_down'] },
     { address: 'b:2', lagBytes: 2048 },

@@ -12,7 +12,7 @@ const stack = { name: 'paws', system: null, member: null, container: null };
 const reasonFor = (id: string, seen: ReturnType<typeof seeing>) =>
   actions.find((action) => action.id === id)?.unavailable(stack, seen);
 
-test('there is an action for each profile of the file, and each asks before it disrupts', () => {
+test('each profile in the file has an action, which is marked as disruptive', () => {
   expect(actions.map(({ id }) => id)).toEqual(['profile.minimal', 'profile.backend', 'profile.full', 'profile.proxy']);
   expect(new Set(actions.map(({ scope, danger }) => `${scope} ${danger}`))).toEqual(new Set(['profile disrupts']));
   expect(actions[0]?.does).toBe(
@@ -20,7 +20,7 @@ test('there is an action for each profile of the file, and each asks before it d
   );
 });
 
-test('the active profile is not offered, unless some of it is missing', () => {
+test('the active profile is not offered unless one of its services is not running', () => {
   const whole = seeing(healthySnapshot());
   expect(reasonFor('profile.full', whole)).toBe('it is the active one');
   expect(reasonFor('profile.minimal', whole)).toBeNull();
@@ -28,7 +28,7 @@ test('the active profile is not offered, unless some of it is missing', () => {
   expect(reasonFor('profile.minimal', seeing(healthySnapshot({ profile: 'minimal' })))).toBe('it is the active one');
 });
 
-test('none is offered where nothing runs: who may lead is for a start to find out', () => {
+test('no profile is offered when nothing is running', () => {
   const { containers, ...rest } = healthySnapshot();
   const asleep = seeing({ ...rest, containers: containers.map((one) => ({ ...one, state: 'paused' as const })) });
   expect(reasonFor('profile.minimal', asleep)).toBe('nothing runs: start or resume the stack first');

@@ -9,7 +9,7 @@ import { fakePatroni } from '../fake-patroni.ts';
 const core = new Set(['etcd1', 'etcd2', 'etcd3', 'patroni1', 'redis1']);
 const onTheLast = { patroniLeader: 'patroni3', redisMaster: 'redis1' };
 
-/** The full stack with Patroni's leader on patroni3; it answers a switchover as `answers` say, one after the other. */
+/** The full stack with patroni3 as leader. Successive switchover requests get the HTTP statuses in `answers`. */
 async function stack(syncStandby: string, answers: readonly number[]) {
   const left = [...answers];
   let confirming = [syncStandby];
@@ -62,7 +62,7 @@ async function stack(syncStandby: string, answers: readonly number[]) {
 
 const switchover = 'patroni3 POST /switchover {"leader":"patroni3","candidate":"patroni1"}';
 
-test('who is not the sync standby is made one for as long as the switchover takes', async () => {
+test('a candidate that is not the sync standby is made one for the duration of the switchover', async () => {
   const { move, asked, steps, config, calls } = await stack('patroni2', [200]);
   expect(await move()).toMatchObject([{ system: 'patroni', from: 'patroni3', to: 'patroni1' }]);
   expect(steps).toEqual(['patroni-sync', 'patroni-switchover']);
@@ -72,7 +72,7 @@ test('who is not the sync standby is made one for as long as the switchover take
   expect(calls).toContain('keep leadership moves to those that stay');
 });
 
-test('a sync standby that Patroni replaced in the meantime is made one again', async () => {
+test('the candidate is made a sync standby again if Patroni has replaced it in the meantime', async () => {
   const { move, steps, config } = await stack('patroni1', [412, 412, 200]);
   await move();
   const again = ['patroni-sync', 'patroni-switchover'];
@@ -80,20 +80,20 @@ test('a sync standby that Patroni replaced in the meantime is made one again', a
   expect(config).toEqual({ ttl: 20 });
 });
 
-test('a refusal ends it, with the setting put back', async () => {
+test('a rejected switchover fails the move and restores the setting', async () => {
   const { move, config } = await stack('patroni2', [409]);
   await expect(move()).rejects.toThrow(/no good candidates/);
   expect(config).toEqual({ ttl: 20 });
 });
 
-test('who leads and stays is left alone: nothing is written down, nothing sent', async () => {
+test('if the leader stays, nothing is journaled or sent', async () => {
   const { means, calls } = fakeMeans(healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }));
   const signal = new AbortController().signal;
   expect(await moveLeadership({ means, staying: core, say: () => {}, signal })).toEqual([]);
   expect(calls).toEqual([]);
 });
 
-test('clients go before servers, Sentinels before Redis, the sync standby after the other, etcd last', () => {
+test('the removal order is clients, Sentinels, Redis, async replica, sync standby, etcd', () => {
   const leavers = [
     { name: 'e', service: 'etcd3', role: 'etcd', confirms: false },
     { name: 'p2', service: 'patroni2', role: 'patroni', confirms: true },
@@ -112,7 +112,7 @@ test('clients go before servers, Sentinels before Redis, the sync standby after 
   ]);
 });
 
-test('each is stopped and removed before the next; one that is gone already is none, one that resists ends it', async () => {
+test('containers are stopped and removed one by one; a missing one is ignored and a failure ends the run', async () => {
   const ran: string[] = [];
   const cli: Run = async (argv) => {
     ran.push(argv.join(' '));

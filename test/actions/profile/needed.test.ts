@@ -26,7 +26,7 @@ const roster = rosterWithout();
 const past = (sync: object | string, others: { leader?: string; history?: string } = {}) =>
   parsePatroniPast({ leader: '', history: '', sync: JSON.stringify(sync), ...others });
 
-test('the last leader is needed where Patroni lets nobody of the profile lead, and its standby only without it', () => {
+test('if no member of the profile may lead, the last leader is needed, or its standby if the leader’s data is gone', () => {
   const both = past({ leader: 'patroni3', quorum: 0, sync_standby: 'patroni2' });
   expect(patroniNeeds(both, roster)).toEqual({
     services: ['patroni3'],
@@ -35,17 +35,17 @@ test('the last leader is needed where Patroni lets nobody of the profile lead, a
   expect(patroniNeeds(both, rosterWithout('patroni3')).services).toEqual(['patroni2']);
 });
 
-test('nobody is needed where somebody of the profile led or confirmed every commit', () => {
+test('no extra service is needed if a member of the profile was the leader or a sync standby', () => {
   expect(patroniNeeds(past({ leader: 'patroni1', sync_standby: null }), roster)).toEqual({ services: [], why: null });
   expect(patroniNeeds(past({ leader: 'patroni3', sync_standby: 'patroni2,patroni1' }), roster).services).toEqual([]);
 });
 
-test('who of the profile has lost its data is no leader to wait for', () => {
+test('a former leader in the profile does not count if it has lost its data', () => {
   const { services } = patroniNeeds(past({ leader: 'patroni1', sync_standby: 'patroni2' }), rosterWithout('patroni1'));
   expect(services).toEqual(['patroni2']);
 });
 
-test('where the data of all that may lead is gone, nobody is started, and the way out is told', () => {
+test('if all eligible leaders have lost their data, no extra service starts and the remedy is shown', () => {
   const { services, why } = patroniNeeds(past({ leader: 'patroni3', sync_standby: null }), rosterWithout('patroni3'));
   expect(services).toEqual([]);
   expect(why).toContain('patroni3 lead, whose data is gone');
@@ -57,7 +57,7 @@ test('with quorum commit one standby alone is not enough', () => {
   expect(patroniNeeds(quorum, roster).services).toEqual(['patroni3', 'patroni2']);
 });
 
-test('without synchronous mode who led last is needed: by the leader key, by the history, else everybody', () => {
+test('without synchronous mode the last leader is needed, found by leader key or history; if unknown, all members are', () => {
   const history = '[[1,67417136,"no recovery target specified","2026-11-24T00:39:34+00:00","patroni2"]]';
   expect(patroniNeeds(past({ leader: null, sync_standby: null }, { history }), roster).services).toEqual(['patroni2']);
   expect(patroniNeeds(past('', { history, leader: 'patroni3' }), roster).services).toEqual(['patroni3']);
@@ -73,37 +73,37 @@ const view = (host: string, epoch: number) => {
 };
 const behindRedis = ['redis2', 'redis3', 'sentinel1', 'sentinel2', 'sentinel3'];
 
-test('the Sentinels’ newest word counts, also against one that slept through the failover', () => {
+test('the Sentinel with the newest epoch wins over one that missed the failover', () => {
   const views = [view('172.28.3.1', 0), view('172.28.3.3', 2), view('172.28.3.2', 1)];
   expect(redisNeeds(views, roster)).toEqual({ services: behindRedis, why: 'the last Redis master is redis3' });
   expect(redisNeeds([view('172.28.3.1', 3), view('172.28.3.3', 2)], roster)).toEqual({ services: [], why: null });
 });
 
-test('Sentinels that tell nothing, or of somebody else, leave it to the roles of those who run', () => {
+test('Sentinels that name no master or an unknown one leave the decision to the running nodes’ roles', () => {
   expect(redisNeeds([], roster)).toBeNull();
   expect(redisNeeds([view('10.0.0.9', 4)], roster)).toBeNull();
   expect(parseSentinelView('port 26379\n')).toBeNull();
   expect(view('redis3', 0)).toEqual({ master: 'redis3', epoch: 0 });
 });
 
-test('a replica whose master is not of the profile needs the others; a master needs nobody', () => {
+test('a replica whose master is outside the profile needs the other nodes; a master needs none', () => {
   expect(redisNeedsByRole(['172.28.3.3'], roster).services).toEqual(behindRedis);
   expect(redisNeedsByRole([null], roster).services).toEqual([]);
   expect(redisNeedsByRole([], roster).services).toEqual([]);
 });
 
-test('where the last master’s data is gone nobody older takes its place unasked', () => {
+test('if the last master’s data is gone, no outdated node replaces it automatically', () => {
   const { services, why } = redisNeedsByRole(['172.28.3.3'], rosterWithout('redis3'));
   expect(services).toEqual([]);
   expect(why).toContain('the last Redis master was redis3, and its data is gone');
 });
 
-test('volumes that can not be listed are not taken for none', async () => {
+test('a failure to list volumes is an error, not an empty list', async () => {
   const run: Run = async () => ({ exitCode: 1, stdout: '', stderr: 'no such engine' });
   await expect(volumesOf(run, 'paws')).rejects.toThrow('volume ls failed: no such engine');
 });
 
-test('what the Sentinels wrote down is read from their volumes, read-only, without network', async () => {
+test('the Sentinels’ saved state is read from their volumes, read-only and without network', async () => {
   const ran: string[][] = [];
   const answer = (host: string, epoch: number) =>
     `sentinel monitor paws ${host} 6379 2\nsentinel config-epoch paws ${epoch}\n`;
@@ -127,7 +127,7 @@ test('what the Sentinels wrote down is read from their volumes, read-only, witho
   expect(reading).toContain('none');
 });
 
-test('Sentinels whose volumes are gone, or can’t be read, tell nothing', async () => {
+test('missing or unreadable Sentinel volumes yield no state', async () => {
   const sentinels = file.services.filter(({ name }) => name.startsWith('sentinel'));
   const failing: Run = async () => ({ exitCode: 125, stdout: '', stderr: 'no such image' });
   expect(await readSentinelViews(failing, sentinels, new Map())).toEqual([]);

@@ -18,7 +18,7 @@ const shipped = read(readFileSync(join(import.meta.dirname, '../../../compose/co
 const MiB = 2 ** 20;
 const systems = await operated();
 
-/** What is known of the stack as this snapshot has it. */
+/** Builds the planner's input from a snapshot. */
 function factsOf(snapshot: Snapshot, more: Partial<ProfileFacts> = {}): ProfileFacts {
   return {
     systems,
@@ -41,7 +41,7 @@ const stepsOf = (facts: ProfileFacts, wanted: string) =>
 
 const clients = ['remove backend', 'remove sentinel3', 'remove sentinel2', 'remove sentinel1'];
 
-test('going down, both leaderships move before anything stops; the former leader stops before the sync standby', () => {
+test('scaling down moves both leaders before anything stops, and stops the former leader before the sync standby', () => {
   const plan = planProfile(factsOf(full(onTheLast)), 'minimal');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'patroni-sync patroni1',
@@ -61,7 +61,7 @@ test('going down, both leaderships move before anything stops; the former leader
   ]);
 });
 
-test('each step tells its request or command; what is set for a while is told with what it goes back to', () => {
+test('each step shows its request or command, and a temporary setting shows the value it is restored to', () => {
   const plan = planProfile(
     factsOf(full(onTheLast), { settings: { patroni: { synchronous_node_count: 1 } } }),
     'minimal',
@@ -75,13 +75,13 @@ test('each step tells its request or command; what is set for a while is told wi
   expect(literal('remove')).toBe('docker stop paws-backend-1; docker rm paws-backend-1');
 });
 
-test('a member that stays and confirms commits already is switched over to as it is', () => {
+test('a remaining member that is already the sync standby needs no sync step before the switchover', () => {
   const steps = stepsOf(factsOf(full({ patroniLeader: 'patroni2', syncStandbys: ['patroni1'] })), 'minimal');
   expect(steps).toContain('patroni-switchover patroni1 patroni2');
   expect(steps.filter((step) => step.startsWith('patroni-sync'))).toEqual([]);
 });
 
-test('without synchronous mode there is nobody to be made sync standby', () => {
+test('without synchronous mode the plan has no sync standby step', () => {
   const snapshot = full({ patroniLeader: 'patroni2', syncStandbys: [], syncMode: 'off' });
   const asynchronous = h.having(
     snapshot,
@@ -95,7 +95,7 @@ test('without synchronous mode there is nobody to be made sync standby', () => {
   ]);
 });
 
-test('who leads and stays keeps leading: then it is only that others go, the sync standby last', () => {
+test('if the leaders remain, the plan only removes services, with the sync standby last', () => {
   const stays = { patroniLeader: 'patroni1', syncStandbys: ['patroni3'], redisMaster: 'redis1' };
   expect(stepsOf(factsOf(full(stays)), 'backend')).toEqual([
     ...clients.slice(1),
@@ -107,7 +107,7 @@ test('who leads and stays keeps leading: then it is only that others go, the syn
   ]);
 });
 
-test('going up, Compose starts what is missing and touches nothing that runs', () => {
+test('scaling up starts the missing services and leaves running ones untouched', () => {
   const plan = planProfile(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full');
   expect(plan.steps.map(({ kind }) => kind)).toEqual(['start', 'await']);
   expect(plan.steps[0]?.literal).toBe(
@@ -117,11 +117,11 @@ test('going up, Compose starts what is missing and touches nothing that runs', (
   expect(plan.effects).toContain('nothing is interrupted: what runs is not touched');
 });
 
-test('what is there already is no plan', () => {
+test('the plan for the active profile is empty', () => {
   expect(planProfile(factsOf(full()), 'full')).toMatchObject({ from: 'full', steps: [], missing: [] });
 });
 
-test('cut short after the moves, the rest is what is planned', () => {
+test('a change interrupted after the switchovers plans only the remaining steps', () => {
   const moved = full({ patroniLeader: 'patroni1', syncStandbys: ['patroni2'] });
   const containers = moved.containers.filter(({ role }) => role !== 'sentinel' && role !== 'backend');
   const facts = factsOf({ ...moved, containers, sentinel: null });
@@ -134,7 +134,7 @@ test('cut short after the moves, the rest is what is planned', () => {
   ]);
 });
 
-test('a container that was made and not started, or has stopped, is started; one that leaves goes even so', () => {
+test('a stopped container is started if it is in the profile, and removed if it is not', () => {
   const snapshot = h.having(
     full({ patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }),
     h.stopped('redis2'),
@@ -146,7 +146,7 @@ test('a container that was made and not started, or has stopped, is started; one
   expect(down).toContain('remove redis2');
 });
 
-test('a member that stays but is stopped is started, and takes over then', () => {
+test('a stopped member that remains is started and then takes over', () => {
   const snapshot = h.having(full(onTheLast), h.stopped('redis1'));
   expect(stepsOf(factsOf(snapshot), 'minimal').slice(0, 4)).toEqual([
     'start redis1',
@@ -156,7 +156,7 @@ test('a member that stays but is stopped is started, and takes over then', () =>
   ]);
 });
 
-test('more sync standbys than Patroni is set to are about to be fewer', () => {
+test('the stack counts as settling while it has more sync standbys than configured', () => {
   const two = factsOf(full({ patroniLeader: 'patroni3', syncStandbys: ['patroni1', 'patroni2'] }));
   expect([
     isSettling(two),
@@ -165,7 +165,7 @@ test('more sync standbys than Patroni is set to are about to be fewer', () => {
   ]).toEqual([true, false, false]);
 });
 
-test('memory is told as it was measured, else by the limits; what leaves frees what it uses', () => {
+test('memory needs come from measurements or else limits, and removed services free their current usage', () => {
   const up = factsOf(h.healthySnapshot({ profile: 'backend' }));
   const coming = ['patroni2', 'patroni3', 'redis2', 'redis3', 'sentinel1', 'sentinel2', 'sentinel3'];
   expect(planProfile(up, 'full').memory).toMatchObject({
@@ -197,13 +197,13 @@ test.each([
   ['a silent member that stays', h.having(full(), h.silent('etcd1')), {}, /^etcd1 stays, but does not answer/],
   ['nobody leads', h.having(full(), h.noLeader), {}, /^nobody leads Patroni/],
   ['no Sentinel', { ...full(onTheLast), sentinel: null }, {}, /^redis3 is Redis' master and leaves, and no Sentinel/],
-] as const)('%s stands in the way of a smaller profile', (_, snapshot, more, why) => {
+] as const)('%s blocks a change to a smaller profile', (_, snapshot, more, why) => {
   expect(planProfile(factsOf(snapshot, more), 'minimal').missing).toEqual(
     expect.arrayContaining([expect.stringMatching(why)]),
   );
 });
 
-test('where the core does not run, who may lead is for up to find out', () => {
+test('if the core is not running, the plan advises running up', () => {
   const nothing = factsOf(full(), { seen: null, containers: [], inTheWay: ['a port is taken'] });
   expect(planProfile(nothing, 'minimal').missing).toEqual([
     '"paws" does not run, or not all of its core: run paws-top up minimal, which also knows who may lead',
@@ -217,7 +217,7 @@ services:
   shell: { image: shell, profiles: [debug] }
 `);
 
-test("somebody else's file: Compose's part is done, and what can't be known is said", () => {
+test('with a third-party compose file, the Compose steps are planned and unknown effects are reported', () => {
   const containers = ['web', 'worker'].map((service) => ({
     name: `x-${service}-1`,
     service,
@@ -240,7 +240,7 @@ test("somebody else's file: Compose's part is done, and what can't be known is s
   expect(fresh).toMatchObject({ from: null, missing: [], steps: [{ kind: 'start', names: ['web', 'worker'] }, {}] });
 });
 
-test('in strict synchronous mode nobody is left alone: its commits would wait for ever', () => {
+test('in strict synchronous mode, a plan that leaves only one member is refused', () => {
   const strict = factsOf(full(), { settings: { patroni: { synchronous_mode_strict: true } } });
   expect(planProfile(strict, 'minimal').missing).toEqual([
     'patroni1 alone would take no writes, since Patroni has synchronous_mode_strict: take that setting out first',
@@ -248,7 +248,7 @@ test('in strict synchronous mode nobody is left alone: its commits would wait fo
   expect(planProfile(strict, 'full').missing).toEqual([]);
 });
 
-test('etcd is not left without its majority: members that stop still count', () => {
+test('a plan that would cost etcd its quorum is refused, since stopped members still count', () => {
   const smaller = read(
     readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8').replace(
       /hostname: etcd[23]/g,
@@ -261,7 +261,7 @@ test('etcd is not left without its majority: members that stop still count', () 
   ]);
 });
 
-test('Sentinels that stay while Redis nodes leave are told to forget them', () => {
+test('remaining Sentinels are reset after Redis nodes are removed', () => {
   const everywhere = read(
     readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8').replace(
       /(command: \[\/etc\/paws\/sentinel\/start\]\n {2}profiles: )\[full, proxy\]/,

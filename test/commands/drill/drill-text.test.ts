@@ -14,7 +14,7 @@ const each = { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, 
 const text = (report: DrillReport, options: Partial<TextOptions> = {}) =>
   drillText(report, { color: false, width: 80, ...options });
 
-test('a drill that passed on 80 columns', () => {
+test('a passed drill is formatted for 80 columns', () => {
   const [head, system, events] = text(patroniLeaderKill).split('\n\n');
   expect(head?.split('\n')).toEqual([
     'PASSED  patroni-leader-kill · paws · 36.8 s',
@@ -49,7 +49,7 @@ test('a drill that passed on 80 columns', () => {
   expect(events).toContain('\n    +18.912  etcd    leader key deleted: its lease has run out\n');
 });
 
-test('losses come with their number, their ids, the durability and the two masters', () => {
+test('data loss is shown with its count, the lost ids, the durability and the split-brain time', () => {
   const shown = text(redisFailover);
   expect(shown).toMatch(/^ {2}read back {3}187 lost · 0 unexpected/m);
   expect(shown).toMatch(/^ {2}lost {8}redisfailovermn7k2q-001076, acked by redis1 at \+0\.062 s$/m);
@@ -59,12 +59,12 @@ test('losses come with their number, their ids, the durability and the two maste
   expect(shown).toMatch(/^ {2}durability {2}asynchronous; appendfsync everysec/m);
 });
 
-test('what could not be read back is not called 0', () => {
+test('data loss that could not be verified is shown as unknown, not as 0', () => {
   expect(text(inconclusive)).toMatch(/^patroni {2}writable after 21\.3 s · lost not known · patroni1 → \?$/m);
   expect(text(inconclusive)).toMatch(/^ {2}read back {3}nobody could/m);
 });
 
-test('a drill that was not run says why and shows no figures', () => {
+test('a drill that was not run shows the reason and no metrics', () => {
   expect(text(notRun).split('\n')).toEqual([
     'NOT RUN  etcd-leader-kill · paws · 312 ms',
     '  etcd3 is missing: one more lost member would cost the quorum.',
@@ -74,7 +74,7 @@ test('a drill that was not run says why and shows no figures', () => {
   ]);
 });
 
-test('a failed drill names each failure, what is outside the prediction, and how to heal', () => {
+test('a failed drill shows each failure, any missed prediction, and how to heal', () => {
   const shown = text(failed);
   expect(shown).toMatch(/^FAILED /);
   expect(shown).toMatch(/^ {2}failed {6}patroni: a new leader was expected, but patroni2 leads as before$/m);
@@ -82,7 +82,7 @@ test('a failed drill names each failure, what is outside the prediction, and how
   expect(shown).toContain('NO: paws-top heal undoes what is left');
 });
 
-test('the band shows each kind of outcome, also where a slice is wider than a column', () => {
+test('the write timeline shows each kind of outcome, even if a slice is wider than a column', () => {
   const [result] = patroniLeaderKill.systems;
   if (result === undefined) throw new Error('no system');
   const lane = {
@@ -111,7 +111,7 @@ describe('lines', () => {
       historyText('cascade', { reports: [cascade, failed, notRun], notes: ['a file is left out.'] }, options),
   };
   test.each(Object.keys(texts))(
-    'of %s fit 40, 60, 80 and 200 columns, and say the same in colour and in ASCII',
+    'of %s fit 40, 60, 80 and 200 columns, and have the same text in colour and an ASCII form',
     (name) => {
       const shown = texts[name];
       if (shown === undefined) throw new Error(name);
@@ -129,7 +129,7 @@ describe('lines', () => {
     },
   );
 
-  test('carry nothing that a terminal would obey', () => {
+  test('contain no terminal control characters', () => {
     const hostile = '\u001b[2J\u001b]0;title\u0007\r\nredis1';
     const shown = text({
       ...redisFailover,
@@ -141,14 +141,14 @@ describe('lines', () => {
   });
 });
 
-test('repeated runs show how they ended, and minimum, median and maximum', () => {
+test('repeated runs show their verdicts and the minimum, median and maximum', () => {
   const shown = repeatText(repeated('patroni-leader-kill', [...runs, failed]), { color: false, width: 80 });
   expect(shown).toMatch(/^FAILED {2}patroni-leader-kill · 6 runs · 1 failed, 5 passed\n {2}run 6 /);
   expect(shown).toMatch(/^ {2}writable +19\.4 s +20\.8 s +71\.3 s +6 of 6$/m);
   expect(shown).toMatch(/^ {2}redundant .* 5 of 6$/m);
 });
 
-test('the history says faster or slower first, then has a line for each run', () => {
+test('the history starts with the comparison to earlier runs, followed by one row per run', () => {
   const shown = historyText(
     'patroni-leader-kill',
     { reports: runs, notes: ['x.json is left out: it is damaged.'] },
@@ -161,7 +161,7 @@ test('the history says faster or slower first, then has a line for each run', ()
   expect(shown.match(/^ {2}2026-02-11 .*$/gm)).toHaveLength(5);
 });
 
-test('a drill without a history says so', () => {
+test('a drill without history is reported as not run yet', () => {
   expect(historyText('cascade', { reports: [], notes: [] }, { color: false, width: 80 })).toBe(
     'cascade  was not run yet, as far as is known here',
   );

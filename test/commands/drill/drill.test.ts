@@ -20,7 +20,7 @@ const watch: Watch = {
   stop: async () => {},
 };
 
-/** Three drills, while the engine misses its deadline at those of the looks before them. */
+/** Runs three drills; the engine times out on the readiness checks for which `misses` returns true. */
 function drills(misses: (look: number) => boolean) {
   let looks = 0;
   const drilling: Drilling = {
@@ -49,13 +49,13 @@ beforeEach(() => {
   onTestFinished(() => void vi.useRealTimers());
 });
 
-test('an engine that misses a deadline between two drills is asked again', async () => {
+test('an engine timeout between two drills is retried', async () => {
   const done = drills((look) => look === 1 || look === 3);
   await vi.advanceTimersByTimeAsync(10_000);
   expect(await done).toMatchObject({ runs: [{}, {}, {}], broken: [] });
 });
 
-test('an engine that answers no more ends it, and what was measured until then is told', async () => {
+test('an engine that stops responding ends the run, and the earlier results are still reported', async () => {
   const done = drills((look) => look > 1);
   await vi.advanceTimersByTimeAsync(130_000);
   expect(await done).toMatchObject({ runs: [{}], broken: ['the engine has not answered within 5 s'] });

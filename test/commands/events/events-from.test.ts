@@ -4,7 +4,7 @@ import { recordedLines } from '../../../source/commands/events/events-from.ts';
 import { eventsJson } from '../../../source/commands/events/events-text.ts';
 import { eventAt, newPath, recorderAt, seenAt } from '../../monitor/recordings.ts';
 
-test("a recording's events, and what of it can't be read; a span is one before its end", async () => {
+test('a recording’s events are printed with a warning for unreadable parts, and --since counts back from its end', async () => {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
   publish(seenAt(0), eventAt(0, 'watching'));

@@ -10,7 +10,7 @@ import { healthySnapshot, now } from '../../helpers/snapshots.ts';
 
 const minute = 60_000;
 const hour = 60 * minute;
-/** Patroni's history has a line of 40 minutes ago. */
+/** Excludes the entry from 40 minutes ago in the fixture's Patroni history. */
 const range = { since: now - hour / 2, until: now };
 
 const engineEvent = (name: string, action: string, at: number, rest: Partial<EngineEvent> = {}): EngineEvent => ({
@@ -49,7 +49,7 @@ const boxOf = (service: string, rest: object, endedBefore?: number): Memory['box
   return { container: { ...container, ...times }, ...(endedBefore === undefined ? {} : { endedBefore }) };
 };
 
-test("the engine's events in the words of the timeline, in the order of time; only of this stack and of that time", () => {
+test('engine events are worded as on the timeline, sorted by time, and limited to this stack and time range', () => {
   const other = { project: 'shop', containerId: 'x' };
   expect(
     recall({
@@ -79,7 +79,7 @@ test("the engine's events in the words of the timeline, in the order of time; on
   ]);
 });
 
-test('a fresh container joins its network before it runs, however slow the engine is; one that is forced off is told once', () => {
+test('a new container joining its network is not reported, however slow the engine; a forced disconnect is reported once', () => {
   const network = { attributes: { name: 'paws' } };
   expect(
     recall({
@@ -97,7 +97,7 @@ test('a fresh container joins its network before it runs, however slow the engin
   ]);
 });
 
-test('networks are told of where a container was cut off, not where it ended or started', () => {
+test('network events are reported for a partition, but not when a container exits or starts', () => {
   const network = { attributes: { name: 'paws' } };
   expect(
     recall({
@@ -115,7 +115,7 @@ test('networks are told of where a container was cut off, not where it ended or 
   ]);
 });
 
-test('where the events do not reach back, containers know of their last end and start, once', () => {
+test('beyond the engine’s event log, a container’s last exit and start are used, without duplicates', () => {
   expect(
     recall({
       engine: [engineEvent('paws-redis1-1', 'start', now - 10_000.5)],
@@ -132,7 +132,7 @@ test('where the events do not reach back, containers know of their last end and 
   ]);
 });
 
-test("Patroni's history as who knows most of it tells it", () => {
+test('Patroni’s history is taken from the member with the longest one', () => {
   const healthy = healthySnapshot();
   const usual = 'no recovery target specified';
   const lines = [
@@ -152,7 +152,7 @@ test("Patroni's history as who knows most of it tells it", () => {
   ]);
 });
 
-test('a drill is told of where it broke something and where it ended; who broke a container is said with it', () => {
+test('a drill’s fault and result are reported, and container events are attributed to the drill', () => {
   const by = 'drill patroni-leader-kill';
   const ended = [-30, 'drill patroni-leader-kill passed: All went well.', by];
   expect(recall({ reports: [drill({})] })).toEqual([[-60, 'patroni1 killed', by], ended]);
@@ -165,7 +165,7 @@ test('a drill is told of where it broke something and where it ended; who broke 
   ).toEqual([[-59.9, 'patroni1 killed', by], [-40, 'patroni1 started', by], [-35, 'patroni1 healthy', null], ended]);
 });
 
-test('a stop that takes its time is told once, a kill whose end nobody remembers too', () => {
+test('a slow stop is reported once, as is a kill without an exit event', () => {
   const by = 'drill patroni-leader-kill';
   const of = (fault: string) => ({
     reports: [drill({ fault })],
@@ -183,7 +183,7 @@ test('a stop that takes its time is told once, a kill whose end nobody remembers
   ]);
 });
 
-test('what an engine tells whose clock is a minute and a half ahead is where it was by ours', () => {
+test('events from an engine whose clock is 90 s ahead are converted to the local clock', () => {
   const aheadMs = 90_000;
   const attributes = { exitCode: '137' };
   const engine = [engineEvent('paws-patroni1-1', 'die', now - 60_000 + aheadMs, { attributes })];
@@ -194,7 +194,7 @@ test('what an engine tells whose clock is a minute and a half ahead is where it 
   ]);
 });
 
-test('a drill that broke nothing, and a fault that nobody has undone yet', () => {
+test('a drill that was not run and a fault that is not undone yet are both reported', () => {
   const fault: JournalEntry = {
     schema: 1,
     id: 'f',
@@ -215,7 +215,7 @@ test('a drill that broke nothing, and a fault that nobody has undone yet', () =>
   ]);
 });
 
-test('what a drill measured is an incident, with the events of that time', () => {
+test('a drill’s measurements become an incident with the events of that period', () => {
   const phases = { detectedMs: 19_000, electedMs: 20_000, writableMs: 20_600, redundantMs: 29_000 };
   const system = { ...patroniLeaderKill.systems[0], system: 'patroni', phases, outageMs: 20_600 } as const;
   const report = drill({ systems: [system] as unknown as DrillReport['systems'] });

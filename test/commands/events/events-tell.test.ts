@@ -21,7 +21,7 @@ const told = (at: number, text: string, rest: Partial<Told> = {}): Told => ({
   ...rest,
 });
 
-/** Two containers of no system at all. */
+/** A monitor of two containers that belong to no known system. */
 function watched() {
   const engine = fakeEngine(['web1', 'web2'].map((name) => details(name)));
   const monitor = createMonitor({
@@ -71,7 +71,7 @@ const pause = (engine: ReturnType<typeof fakeEngine>, name: string, at: number):
   engine.emit({ containerId: name, action: 'pause', at });
 };
 
-test('what is remembered comes first and is marked, then what comes, each once and on a line of its own', async () => {
+test('past events come first and are marked, then live events, each once and on its own line', async () => {
   const { engine, done, lines, interrupted, text } = run(async (until) => ({
     told: [told(until - 60_000, 'web2 killed (exit 137)'), told(until - 1_000, 'web2 started')],
     reports: [],
@@ -103,7 +103,7 @@ test('what is remembered comes first and is marked, then what comes, each once a
   within(performance.now() - asked, 500);
 });
 
-test('what happens while the past is read is told once, whether that remembers it or not', async () => {
+test('an event that happens while the past is loading is printed once, whether or not the past includes it', async () => {
   const read = Promise.withResolvers<void>();
   const asked = Promise.withResolvers<number>();
   const { engine, monitor, done, lines, interrupted } = run(async (until) => {
@@ -127,7 +127,7 @@ test('what happens while the past is read is told once, whether that remembers i
   await done;
 });
 
-test('a past that cannot be read is said to be so, and what comes is told all the same', async () => {
+test('a failure to load past events is reported, and live events are still printed', async () => {
   const trouble = new Error('busy');
   const { engine, done, lines, interrupted, said } = run(() => Promise.reject(trouble));
   await expect.poll(() => lines()).toHaveLength(1);
@@ -138,7 +138,7 @@ test('a past that cannot be read is said to be so, and what comes is told all th
   await done;
 });
 
-test('Ctrl+C ends it while the past is still being read, and while there is no engine', async () => {
+test('Ctrl+C ends the command while past events are loading and while the engine is unreachable', async () => {
   const reading = run(() => new Promise(() => {}));
   await expect.poll(() => reading.monitor.store.get()?.events).toHaveLength(1);
   reading.interrupted.abort();
@@ -150,7 +150,7 @@ test('Ctrl+C ends it while the past is still being read, and while there is no e
   expect(lost.text()).toBe('');
 });
 
-test('it ends when nobody reads any more', async () => {
+test('the command ends when the reader closes the pipe', async () => {
   const { engine, done, lines, stdout } = run(async () => ({ told: [], reports: [] }));
   await expect.poll(() => lines()).toHaveLength(1);
   stdout.destroy(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));
@@ -158,7 +158,7 @@ test('it ends when nobody reads any more', async () => {
   await done;
 });
 
-test('without --follow only what is remembered is told', async () => {
+test('without --follow only past events are printed', async () => {
   const { monitor } = watched();
   const stdout = new PassThrough();
   const past = [told(Date.now() - 1_000, 'web2 started'), told(Date.now() - 5_000, 'web2 killed (exit 137)')];
@@ -172,7 +172,7 @@ test('without --follow only what is remembered is told', async () => {
   expect(String(stdout.read())).toMatch(/^\S+ ▲ docker {3}web2 killed \(exit 137\)\n\S+ ▲ docker {3}web2 started\n$/);
 });
 
-test('without --follow nobody has to take all of it: the reader may have gone after the first lines', async () => {
+test('without --follow the command does not wait for the reader to consume all output', async () => {
   const { monitor } = watched();
   const stdout = new PassThrough({ highWaterMark: 10 });
   const past = [told(Date.now() - 1_000, 'web2 started')];
@@ -201,7 +201,7 @@ const incident = (from: number, to: number | null): Incident => ({
 });
 const noon = new Date(2026, 10, 23, 12).getTime();
 
-test('an incident stands behind what happened until its end; its day where that is another', () => {
+test('an incident is printed after the events up to its end, and a date line marks a different day', () => {
   const events = [
     eventOf({ id: -3, at: noon, text: 'patroni1 killed (exit 137)', level: 'bad', by: 'drill patroni-leader-kill' }),
     eventOf({ id: -2, at: noon + 31_000, text: 'patroni1 healthy', level: 'good' }),
@@ -218,7 +218,7 @@ test('an incident stands behind what happened until its end; its day where that 
   ]);
 });
 
-test('who told of it did not do it', () => {
+test('the member that reported an event is shown with "via", not as its cause', () => {
   const said = { at: noon, source: 'etcd', by: 'etcd2', subject: 'patroni1' } as const;
   const text = eventsText({ color: false }, noon);
   const gone = eventOf({ ...said, text: 'leader key gone: patroni1 no longer leads' });
@@ -226,7 +226,7 @@ test('who told of it did not do it', () => {
   expect(text.event(eventOf({ ...said, text: 'etcd2 is raft leader' }))).toMatch(/ etcd2 is raft leader\n$/);
 });
 
-test('as text an incident is told once it is over, as JSON when it is opened and when it is closed', () => {
+test('an incident is printed as text once it closes, and as JSON when it opens and when it closes', () => {
   const text = eventsText({ color: false, ascii: true }, noon);
   expect(text.incident(incident(noon, null))).toBe('');
   expect(text.incident(incident(noon, noon + 31_000))).toMatch(/^12:00:31\.000 # incident .* > /);

@@ -12,11 +12,11 @@ type Line = Readonly<Record<'at' | 'text' | 'source' | 'subject' | 'past' | 'inc
 const parse = (text: string): Line[] =>
   text
     .split('\n')
-    .slice(0, -1) // a line is whole once its end is there
+    .slice(0, -1) // drop the last line, which is incomplete until its newline arrives
     .map((line) => JSON.parse(line) as Line);
 const about = (lines: readonly Line[], text: string) => lines.filter((line) => line.text === text);
 
-/** When the engine says that it did that to a container, epoch ms. */
+/** Returns the engine's timestamps of the container's pause and unpause events, epoch ms. */
 async function engineTimes(id: string, since: number): Promise<Record<string, number>> {
   const filters = { container: [id], event: ['pause', 'unpause'] };
   const stream = await docker.getEvents({ since: since / 1_000, until: Date.now() / 1_000 + 0.01, filters });
@@ -29,7 +29,7 @@ async function engineTimes(id: string, since: number): Promise<Record<string, nu
   return Object.fromEntries(events.map(({ Action, timeNano }) => [Action, timeNano / 1e6]));
 }
 
-test('a Sentinel that pauses is told as it happens, with the time of the engine, and remembered afterwards, once', async () => {
+test('pausing a Sentinel is reported live with the engine’s timestamp, and once in the past events afterwards', async () => {
   const began = Date.now();
   const child = spawn(
     process.execPath,
@@ -80,7 +80,7 @@ test('a Sentinel that pauses is told as it happens, with the time of the engine,
   expect(past.map(({ at }) => at)).toEqual(past.map(({ at }) => at).toSorted());
 }, 60_000);
 
-test('who reads no further than the first line is enough, and no engine is said with 69', async () => {
+test('piping into head exits 0, and a missing engine exits 69', async () => {
   const env = { NODE: process.execPath, CLI: cli };
   const script = `set -o pipefail; "$NODE" "$CLI" events --since 1d ${ours.join(' ')} | head -1`;
   const cut = await runCli(['-c', script], { command: 'bash', env });

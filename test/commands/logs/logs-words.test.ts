@@ -18,18 +18,18 @@ test.each([
   ['21:10:57', new Date(2026, 10, 23, 21, 10, 57).getTime()],
   ['2026-11-23T20:00:00Z', Date.UTC(2026, 10, 23, 20)],
   ['2026-11-23T20:00:00+02:00', Date.UTC(2026, 10, 23, 18)],
-])('since %s', (text, ms) => {
+])('--since %s is parsed', (text, ms) => {
   expect(parseSince(text, now)).toEqual({ ms, ns: 0 });
 });
 
-test('a time as lines have it is taken to the nanosecond', () => {
+test('a log timestamp is parsed with nanosecond precision', () => {
   expect(parseSince('2026-11-23T20:00:00.123456789Z', now)).toEqual({
     ms: Date.UTC(2026, 10, 23, 20, 0, 0, 123),
     ns: 456_789,
   });
 });
 
-test('sizes, levels and numbers of lines', () => {
+test('sizes, levels and line counts are parsed', () => {
   expect(flags('--archive-size', '500m', '--level', 'WARN', '--tail', '20')).toMatchObject({
     archiveSize: 500 * 2 ** 20,
     level: 'warning',
@@ -60,7 +60,7 @@ test.each([
   [['--context', '2'], /--context takes lines around what --grep finds/],
   [['--since', '10m', '--since=5m'], /--since is given twice/],
   [['--from='], /--from takes a directory/],
-])('%j is refused in one line', (argv, message) => {
+])('%j is rejected with a usage error', (argv, message) => {
   expect(() => flags(...argv)).toThrow(
     expect.objectContaining({ kind: 'usage', message: expect.stringMatching(message) }),
   );

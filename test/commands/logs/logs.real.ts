@@ -17,7 +17,7 @@ const bash = (script: string) =>
     timeoutMs: 20_000,
   });
 
-/** So many numbered lines a second, for ever. */
+/** A Python script that prints `perSecond` numbered lines per second, forever. */
 const counting = (perSecond: number) => `
 import time
 began, number = time.time(), 0
@@ -35,13 +35,13 @@ const numbersOf = (text: string) =>
     .map((line) => Number(line.split(' | ')[1]?.split(' ')[0]));
 const inARow = (count: number) => Array.from({ length: count }, (_, index) => index);
 
-test('a pipe that closes after the first match ends it at once, with 0 and no word', async () => {
+test('a pipe that closes after the first match ends the command promptly and silently with exit 0', async () => {
   const { code, stdout, stderr, ms } = await bash(`paws --project paws --no-follow --grep . patroni1 redis1 | head -1`);
   expect({ code, stderr, lines: stdout.split('\n').length }).toEqual({ code: 0, stderr: '', lines: 2 });
   within(ms, 5_000);
 });
 
-test('lines of the running stack as JSON, in order, of the last minute only', async () => {
+test('--json --since 1m prints the last minute of the running stack’s logs, sorted by time', async () => {
   const began = Date.now();
   const { code, stdout, stderr } = await runCli([
     'logs',
@@ -60,13 +60,13 @@ test('lines of the running stack as JSON, in order, of the last minute only', as
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line) as { at: string; service: string; level: string });
-  expect(lines.length).toBeGreaterThan(10); // Patroni says something every 2 s
+  expect(lines.length).toBeGreaterThan(10); // Patroni logs a line every 2 s
   expect(lines.map(({ at }) => at)).toEqual(lines.map(({ at }) => at).sort());
   expect(Date.parse(lines[0]?.at ?? '')).toBeGreaterThan(began - 65_000);
   expect(new Set(lines.map(({ service }) => service))).toContain('patroni1');
 });
 
-test('the past and what comes are one log, and Ctrl+C ends it within a second', async () => {
+test('past and live lines form one gapless log, and Ctrl+C ends the command within a second', async () => {
   await program('headless', counting(2_000));
   const child = spawn(process.execPath, [cli, 'logs', '--project', project, 'headless'], { env: plainEnvironment() });
   let text = '';
@@ -82,7 +82,7 @@ test('the past and what comes are one log, and Ctrl+C ends it within a second', 
   expect(numbers).toEqual(inARow(numbers.length));
 });
 
-test('an archiver that is killed loses nothing once it goes on', async () => {
+test('a killed archiver loses no lines once it is restarted', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const container = await program('archived', counting(1_000));

@@ -18,11 +18,11 @@ type Said = readonly [number, string, ('out' | 'err')?];
 const hour = Date.UTC(2026, 10, 23, 21);
 const bytes = ([ms, text, kind = 'out']: Said): Buffer =>
   frame(kind, Buffer.from(`${new Date(hour + ms).toISOString().slice(0, -1)}456789Z ${text}\n`));
-/** Epoch ms, with the fraction that its stamp has. */
+/** The line's time in epoch ms, including the sub-millisecond part of its timestamp. */
 const timeOf = ([ms]: Said): number => hour + ms + 0.456789;
 const secondsOf = (moment: string | undefined) => (moment === undefined ? null : Number(moment) * 1_000);
 
-/** An engine that keeps logs, and tells what is new to who follows. */
+/** A fake engine that stores logs and streams new lines to followers. */
 function engineWith(services: Readonly<Record<string, readonly Said[]>>, refused: readonly string[] = []) {
   const said = new Map(Object.entries(services).map(([service, lines]) => [service, [...lines]]));
   const open: { id: string; stream: PassThrough }[] = [];
@@ -50,7 +50,7 @@ function engineWith(services: Readonly<Record<string, readonly Said[]>>, refused
   return {
     connect: engine.connect,
     asked,
-    /** Lines now, as if it were the fake engine's hour. */
+    /** Appends a line to a service's log and sends it to its followers. */
     say(service: string, line: Said) {
       said.get(service)?.push(line);
       for (const { id, stream } of open) if (id === service && !stream.destroyed) stream.write(bytes(line));
@@ -90,7 +90,7 @@ const two = {
   ],
 } as const satisfies Record<string, Said[]>;
 
-test('lines of all services in the order of time, each behind its name', async () => {
+test('the lines of all services are sorted by time and prefixed with the service name', async () => {
   const { code, text } = run(engineWith(two).connect);
   expect(await code).toBe(0);
   expect(text.out).toBe(
@@ -105,7 +105,7 @@ test('lines of all services in the order of time, each behind its name', async (
   );
 });
 
-test('a level keeps entries together; a line without one goes with info', async () => {
+test('--level keeps multi-line entries together and treats a line without a level as info', async () => {
   const { code, text } = run(engineWith(two).connect, { level: 'warning', timestamps: true });
   expect(await code).toBe(0);
   expect(text.out).toBe(
@@ -118,16 +118,16 @@ test('a level keeps entries together; a line without one goes with info', async 
   );
 });
 
-test('a search keeps lines around its matches, of the same service', async () => {
+test('--context adds the lines of the same service around each match', async () => {
   const { code, text } = run(engineWith(two).connect, { grep: 'AT LINE', context: 1 });
   expect(await code).toBe(0);
-  expect(text.out.split('\n')).toEqual(['']); // a capital: only what is written so
+  expect(text.out.split('\n')).toEqual(['']); // a capital letter makes the search case-sensitive
   const lower = run(engineWith(two).connect, { grep: 'at line', context: 1 });
   expect(await lower.code).toBe(0);
   expect(lower.text.out).toBe('web    | ERROR: it failed\nweb    |     at line 3\nweb    | INFO: on it goes\n');
 });
 
-test('as JSON a line is an object, with what was understood of it', async () => {
+test('--json prints one object per line, with the parsed message and fields', async () => {
   const { code, text } = run(engineWith({ web: [[5, '{"level":"warn","msg":"slow","ms":12}', 'err']] }).connect, {
     json: true,
   });
@@ -144,7 +144,7 @@ test('as JSON a line is an object, with what was understood of it', async () => 
   });
 });
 
-test('only the services that are named, and an unknown one is refused with those that there are', async () => {
+test('only the named services are printed, and an unknown one is rejected with the valid names', async () => {
   const { code, text } = run(engineWith(two).connect, { tail: 1 }, ['web']);
   expect(await code).toBe(0);
   expect(text.out).toBe('web | INFO: on it goes\n');
@@ -154,9 +154,9 @@ test('only the services that are named, and an unknown one is refused with those
   });
 });
 
-test('into a pipe a line goes byte for byte; with --no-color its escape sequences are taken out', async () => {
+test('lines go into a pipe unchanged, and --no-color strips their escape sequences', async () => {
   const services = { web: [[1, '\x1b[31mred\x1b[0m \x07 bell']] } as const satisfies Record<string, Said[]>;
-  const kept = run(engineWith(services).connect); // without colours of our own, as for any pipe
+  const kept = run(engineWith(services).connect); // no colours are added, as for any pipe
   await kept.code;
   expect(kept.text.out).toBe('web | \x1b[31mred\x1b[0m \x07 bell\n');
   const stripped = run(engineWith(services).connect, { color: false });
@@ -164,7 +164,7 @@ test('into a pipe a line goes byte for byte; with --no-color its escape sequence
   expect(stripped.text.out).toBe('web | red \x07 bell\n');
 });
 
-test('the past first, then what comes, nothing missing and nothing twice, until it is interrupted', async () => {
+test('past lines are followed by live lines without gaps or duplicates, until interrupted', async () => {
   const began = Date.now() - hour;
   const past = Array.from({ length: 300 }, (_, index): Said => [began - 6_000 + 20 * index, `${index}`]);
   const engine = engineWith({ web: past });
@@ -178,7 +178,7 @@ test('the past first, then what comes, nothing missing and nothing twice, until 
   expect(text.out).toBe(all);
 });
 
-test('a log that is refused holds up no other: those are printed whole, then it is a failure', async () => {
+test('an unreadable log does not block the others, which are printed in full before the command fails', async () => {
   const lines = Array.from({ length: 20_000 }, (_, index): Said => [index, `${index}`]);
   const { code, text } = run(engineWith({ mute: [], web: lines }, ['mute']).connect);
   await expect(code).rejects.toMatchObject({ kind: 'rejected', message: 'not all logs could be read' });
@@ -186,20 +186,20 @@ test('a log that is refused holds up no other: those are printed whole, then it 
   expect(text.said).toEqual(["the log of mute can't be read: its driver keeps nothing"]);
 });
 
-test('beside a log that is refused the others are followed, and that is said once', async () => {
+test('an unreadable log is reported once while the others are followed', async () => {
   const engine = engineWith({ mute: [], web: [[1, 'past']] }, ['mute']);
   const { code, text, interrupted } = run(engine.connect, { follow: true });
   await expect.poll(() => engine.following()).toBe(1);
   const began = performance.now();
   engine.say('web', [Date.now() - hour, 'new']);
   await expect.poll(() => text.out).toBe('web  | past\nweb  | new\n');
-  within(performance.now() - began, 2_500); // not as long as one that says nothing is waited for
+  within(performance.now() - began, 2_500); // shorter than the wait for a silent source
   interrupted.abort();
   expect(await code).toBe(130);
   expect(text.said).toEqual(["the log of mute can't be read: its driver keeps nothing"]);
 });
 
-test('a disk that is full under the output is said in one line', async () => {
+test('a full disk on the output is reported as an error', async () => {
   const engine = engineWith(two);
   const full = new Writable({
     write(_chunk, _encoding, callback) {
@@ -218,7 +218,7 @@ test('a disk that is full under the output is said in one line', async () => {
   await expect(code).rejects.toMatchObject({ kind: 'precondition', message: 'the output cannot be written' });
 });
 
-test('a service of whose past the engine tells late is waited for before newer lines of others are printed', async () => {
+test('a service whose past lines arrive late is awaited before newer lines of others are printed', async () => {
   const began = Date.now() - hour;
   const past: Record<string, { said: Said; afterMs: number }> = {
     busy: { said: [began - 1_000, 'newer'], afterMs: 0 },
@@ -239,7 +239,7 @@ test('a service of whose past the engine tells late is waited for before newer l
   expect(await code).toBe(130);
 });
 
-test('a reader that goes away ends it with 0', async () => {
+test('the command exits 0 when the reader closes the pipe', async () => {
   const engine = engineWith(two);
   const { code, stdout } = run(engine.connect, { follow: true });
   await expect.poll(() => engine.following()).toBe(2);
@@ -247,7 +247,7 @@ test('a reader that goes away ends it with 0', async () => {
   expect(await code).toBe(0);
 });
 
-test('a reader that stops holds up the engine, not the memory, and Ctrl+C still ends it', async () => {
+test('a stalled reader applies backpressure instead of filling memory, and Ctrl+C still works', async () => {
   let sent = 0;
   const chunk = () => Buffer.concat(Array.from({ length: 200 }, (_, index) => bytes([sent + index, 'x'.repeat(200)])));
   const flood: Engine['logs'] = async () => ({
@@ -285,12 +285,12 @@ test('a reader that stops holds up the engine, not the memory, and Ctrl+C still 
   expect(await code).toBe(130);
 });
 
-test('an expression that would take for ever ends it with a sentence', async () => {
+test('a regular expression with catastrophic backtracking ends the command with a timeout error', async () => {
   const { code } = run(engineWith({ web: [[1, `${'a'.repeat(60)}!`]] }).connect, { grep: '(a+)+$' });
   await expect(code).rejects.toMatchObject({ kind: 'timeout', message: expect.stringContaining('(a+)+$ takes') });
 });
 
-test('an archive goes on where it was left off, and is read back as the engine would be', async () => {
+test('an archive resumes where it ended and reads back the same as the engine’s logs', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const services = { redis1: [...two.redis1] as Said[], web: [...two.web] as Said[] };
@@ -307,7 +307,7 @@ test('an archive goes on where it was left off, and is read back as the engine w
     });
   expect(await archive()).toBe(0);
   expect(said).toEqual([`archiving all services (2) into ${dir}, 1 GB at most`]);
-  // Of the same stamp as the last one, and one that was put in its row late.
+  // Add a line with the same timestamp as the last one, and one that arrived out of sequence.
   services.web.push([4_000, 'INFO: at the same moment'], [3_999, 'INFO: late', 'err'], [9_000, 'INFO: later']);
   expect(await archive()).toBe(0);
   expect(await archive()).toBe(0);
@@ -319,7 +319,7 @@ test('an archive goes on where it was left off, and is read back as the engine w
   expect(archived.text.said).toEqual([]);
 });
 
-test('an archive that goes on asks each service only for what came since its own last line', async () => {
+test('a resumed archive requests each service’s logs only from that service’s last archived line', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const engine = engineWith({
@@ -346,7 +346,7 @@ test('an archive that goes on asks each service only for what came since its own
   expect(since).toEqual({ quiet: -1, busy: 59 });
 });
 
-test('a directory without an archive is a failure, said in one line', async () => {
+test('a directory without an archive is reported as an error', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   await expect(run(expect.fail, { from: dir }, ['web']).code).rejects.toMatchObject({
@@ -356,7 +356,7 @@ test('a directory without an archive is a failure, said in one line', async () =
 });
 
 test.each(['/dev/null/archive', import.meta.filename])(
-  '%s is no place for an archive, said in one line',
+  'the unwritable archive path %s is reported as an error',
   async (dir) => {
     const code = archiveLogs({
       flags: { ...defaultFlags, project: 'paws', follow: false, archive: dir },
@@ -371,7 +371,7 @@ test.each(['/dev/null/archive', import.meta.filename])(
   },
 );
 
-test('an archive of many files goes on without writing anything twice, also when all of them are of one second', async () => {
+test('a multi-file archive resumes without duplicates, even if all lines fall within one second', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const lines = Array.from(

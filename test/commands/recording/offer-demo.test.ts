@@ -17,11 +17,11 @@ test('Enter, y and yes show the recording', async () => {
   expect((await answered('\n')).shown).toBe('Show a recorded failover instead? [Y/n] ');
 });
 
-test('anything else does not', async () => {
+test('any other input declines the recording', async () => {
   for (const typed of ['n\n', 'no\n', 'q\n', 'yikes\n']) expect((await answered(typed)).yes).toBe(false);
 });
 
-test('nor does an input that ends without an answer', async () => {
+test('end of input without a reply declines the recording', async () => {
   const { yes, shown } = await answered('', true);
   expect(yes).toBe(false);
   expect(shown).toMatch(/\n$/);

@@ -10,7 +10,7 @@ import { systemClock } from '../../../source/ui/frame/use-view.ts';
 import { patroniLeaderKill, redisFailover } from '../../helpers/drill-reports.ts';
 import { newPath, recorderAt, seenAt } from '../../monitor/recordings.ts';
 
-/** A recording during which these ended, as who runs drills keeps them. */
+/** Makes a recording during which these drill reports are saved, as a drill process would save them. */
 async function recorded(...reports: readonly DrillReport[]): Promise<string> {
   const path = newPath();
   const env = { XDG_STATE_HOME: newPath('state') };
@@ -23,7 +23,7 @@ async function recorded(...reports: readonly DrillReport[]): Promise<string> {
   return path;
 }
 
-/** Ended when the recorder has begun. */
+/** Moves a report's times to just after the recorder has started. */
 const inAMoment = (report: DrillReport): DrillReport => {
   const at = new Date(Date.now() + 1_000).toISOString();
   return { ...report, startedAt: at, endedAt: at };
@@ -40,7 +40,7 @@ async function printed(path: string, flags: Partial<Flags>, ...words: readonly s
   return { code: await drillsFrom(path, means), out: out.join(''), err: err.join('') };
 }
 
-test('the drills that ended meanwhile are in a recording, those of before are not', async () => {
+test('a recording contains the drills that ended during it, but not earlier ones', async () => {
   const reports = [inAMoment(patroniLeaderKill), inAMoment(redisFailover)];
   const path = await recorded(...reports);
   const told = await printed(path, { history: true });
@@ -52,7 +52,7 @@ test('the drills that ended meanwhile are in a recording, those of before are no
   expect((await printed(path, {}, 'patroni-leader-kill')).out).toMatch(/^PASSED /);
 });
 
-test('the screen on it has the one that had ended last, before that the first', async () => {
+test('replay shows the most recently ended drill, or the first one before any has ended', async () => {
   const [first, second] = [inAMoment(patroniLeaderKill), inAMoment(redisFailover)];
   const later = { ...second, endedAt: new Date(Date.parse(second.endedAt) + 1_000).toISOString() };
   const { reportAt, close } = openReplay(await recorded(later, first), defaultFlags, systemClock);
@@ -62,7 +62,7 @@ test('the screen on it has the one that had ended last, before that the first', 
   expect(shown).toEqual([...Array(3).fill(first.drill), ...Array(2).fill(later.drill)]);
 });
 
-test('where none ended it is said', async () => {
+test('a recording without drills is reported as such', async () => {
   const path = await recorded();
   const { reportAt, close } = openReplay(path, defaultFlags, systemClock);
   onTestFinished(close);

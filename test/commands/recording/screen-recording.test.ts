@@ -30,7 +30,7 @@ function recordingOf(project = 'paws') {
   return { recording, store, told, folder: join(home, 'paws-top', project, 'recordings') };
 }
 
-test('a recording is a file of its own, named by when it began, that only its owner reads', async () => {
+test('each recording gets its own file, named by its start time and readable only by its owner', async () => {
   const { recording, store, told, folder } = recordingOf();
   const path = await recording.start();
   expect(path).toMatch(/recordings\/2026-01-15T\d\d-\d\d-11\.paws$/);
@@ -47,7 +47,7 @@ test('a recording is a file of its own, named by when it began, that only its ow
   expect(told).toEqual([null, null]);
 });
 
-test('several within a second are files of their own', async () => {
+test('recordings started within the same second get separate files', async () => {
   const { recording, folder } = recordingOf();
   for (const end of ['-11.paws', '-11-2.paws', '-11-3.paws']) {
     expect(await recording.start()).toMatch(new RegExp(`${end}$`));
@@ -56,7 +56,7 @@ test('several within a second are files of their own', async () => {
   expect(readdirSync(folder)).toHaveLength(3);
 });
 
-test('where the file is taken away, it is said; the next one begins anew', async () => {
+test('deleting the file stops the recording with a message, and the next recording starts afresh', async () => {
   const { recording, told } = recordingOf();
   const path = await recording.start();
   unlinkSync(path);
@@ -66,7 +66,7 @@ test('where the file is taken away, it is said; the next one begins anew', async
   expect(existsSync(path)).toBe(true);
 });
 
-test('who leaves is told where what was recorded is, and nothing where nothing was', async () => {
+test('on exit the recording’s path is printed, and nothing if there was no recording', async () => {
   const { recording } = recordingOf();
   const said: string[] = [];
   await endRecording(recording, (line) => said.push(line));
@@ -77,17 +77,17 @@ test('who leaves is told where what was recorded is, and nothing where nothing w
   expect(recording.state()).toBeNull();
 });
 
-test('two keys at once begin one recording', async () => {
+test('two simultaneous starts begin only one recording', async () => {
   const { recording, folder } = recordingOf();
   const both = await Promise.allSettled([recording.start(), recording.start()]);
   expect(both.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
   expect(readdirSync(folder)).toHaveLength(1);
 });
 
-test('where nothing can be written, that is said', async () => {
+test('an unwritable folder is reported as an error', async () => {
   const { recording, folder } = recordingOf();
   mkdirSync(join(folder, '..'), { recursive: true });
-  // A file where the folder should be: root may write everywhere else.
+  // Put a file in place of the folder, because permissions would not stop root.
   writeFileSync(folder, '');
   chmodSync(folder, 0o600);
   await expect(recording.start()).rejects.toThrow(/nothing can be recorded in/);

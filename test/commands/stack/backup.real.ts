@@ -33,7 +33,7 @@ afterAll(async () => {
   await tidy();
 });
 
-/** What an interrupted run left, too. */
+/** Removes the test's objects, including leftovers of an interrupted run. */
 async function tidy(): Promise<void> {
   await sql(leader, 'drop schema if exists mine, strange cascade; drop extension if exists hstore');
   await sql(
@@ -44,7 +44,7 @@ async function tidy(): Promise<void> {
   await inDatabase(leader, 'drop table if exists wares');
 }
 
-/** A dump without what differs in any case: tokens, salts, the heartbeats of who watches, and what the application has written meanwhile. */
+/** Strips the parts of a dump that always differ: tokens, salts, monitor heartbeats and the application's new rows. */
 const comparable = (dump: string): string =>
   dump
     .replaceAll(/^\\(un)?restrict .*$/gm, '')
@@ -55,27 +55,27 @@ const comparable = (dump: string): string =>
     .replaceAll(/ PASSWORD 'SCRAM[^']*'/g, '')
     .replaceAll(/^COPY public\.students [\s\S]*?^\\\.$/gm, '');
 
-/** The application's own database, as itself. */
+/** Runs a statement in the application's database, as the superuser. */
 const inDatabase = (member: string, statement: string): Promise<string> =>
   inside(
     member,
     `PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d paws -c "${statement}"`,
   );
 const paws = (...args: readonly string[]) => runCli([...args, ...ours]);
-/** How many hold a table against everybody. */
+/** Counts the exclusive table locks. */
 const locks = () =>
   inDatabase(leader, "select count(*) from pg_locks where mode = 'AccessExclusiveLock' and relation is not null");
 const rows = 'select count(*), md5(string_agg(name, chr(44) order by id)) from wares';
 
-test('rows are written, backed up, dropped and restored; replication and passwords are as they were', async () => {
-  await tidy(); // a first try that missed a deadline
+test('dropped data is restored from a backup, and replication and passwords are unchanged', async () => {
+  await tidy(); // clean up in case an earlier attempt timed out
   for (const file of await readdir(folder)) await rm(join(folder, file));
   await inDatabase(
     leader,
     'create table wares as select id, chr(9) || chr(92) || id as name from generate_series(1, 5000) id',
   );
   await sql(leader, "create schema mine; create table mine.t as select 'ä' as x");
-  // Those of a database that is emptied, not dropped, and that lie in no schema.
+  // Objects outside any schema, in a database that the restore empties instead of dropping.
   await sql(leader, "create publication mine for table mine.t; select lo_from_bytea(4711, 'large')");
   await sql(leader, 'create extension hstore schema mine');
   await sql(leader, 'create role \\"Odd one\\" login');
@@ -91,7 +91,7 @@ test('rows are written, backed up, dropped and restored; replication and passwor
   await inDatabase(leader, 'drop table wares');
   await sql(leader, 'drop schema mine cascade; create schema strange');
   await sql(leader, 'drop role \\"Odd one\\"');
-  // As from a stack with other secrets: whoever takes these passwords over loses replication, and the application.
+  // Simulate a dump from a stack with other passwords. Restoring them would break replication and the application.
   const text = gunzipSync(readFileSync(path)).toString();
   const other = text.replaceAll(/PASSWORD 'SCRAM[^']*'/g, "PASSWORD 'another'");
   expect(other).not.toBe(text);
@@ -110,7 +110,7 @@ test('rows are written, backed up, dropped and restored; replication and passwor
   for (const replica of others) {
     await eventually(async () => ((await inDatabase(replica, rows)) === before ? true : null), 10_000);
   }
-  // The application logs in as before, from another container; so do the members with each other.
+  // The application can still log in from another container, and the replicas can still reconnect.
   const login = 'PGPASSWORD=$PAWS_APP_PASSWORD psql -XAtq -U paws -d paws -c "select current_user"';
   expect(await inside(others[0] ?? '', `${login} -h ${leader}`)).toBe('paws');
   await sql(leader, 'select pg_terminate_backend(pid) from pg_stat_replication');
@@ -126,8 +126,8 @@ test('rows are written, backed up, dropped and restored; replication and passwor
   await healthy();
 });
 
-test('Ctrl+C in the middle: no file, and nothing goes on in the container', async () => {
-  // Waits for this lock: up to 10 s, as it says to pg_dump.
+test('Ctrl+C during a backup leaves no file and no running pg_dump in the container', async () => {
+  // The backup blocks on this lock, for up to the 10 s lock timeout that it passes to pg_dump.
   const lock = inDatabase(leader, 'begin; lock table wares in access exclusive mode; select pg_sleep(9)').catch(
     () => {},
   );
@@ -150,7 +150,7 @@ test('Ctrl+C in the middle: no file, and nothing goes on in the container', asyn
   await lock;
 });
 
-test('etcd: what etcdutl itself takes for a snapshot', async () => {
+test('etcdutl accepts a saved etcd snapshot', async () => {
   const path = join(folder, 'etcd.db');
   const said = await withMeans(async (means) => {
     const isWell = ({ report }: Seen) => report.etcd?.verdict === 'ok';

@@ -41,7 +41,7 @@ async function broken(entries: readonly JournalEntry[], parts: Partial<Healing> 
   return { env, out, complaints, left, run, atStart };
 }
 
-test('heal undoes the faults of every project, a running drill included, and names each', async () => {
+test('heal undoes and lists the faults of every project, including those of a running drill', async () => {
   const { run, out, left } = await broken([paused('bank'), { ...paused('shop'), owner: await thisProcess() }]);
   expect(await run()).toBe(0);
   expect(out).toEqual(['patroni2 of bank unpaused\n', 'patroni2 of shop unpaused\n']);
@@ -54,13 +54,13 @@ test('heal of one project leaves the others alone', async () => {
   expect(await left()).toEqual(['bank']);
 });
 
-test('heal says that there is nothing to heal, without an engine', async () => {
+test('heal reports that there is nothing to heal without connecting to the engine', async () => {
   const { run, out } = await broken([], { connect: () => Promise.reject(new Error('asked')) });
   expect(await run()).toBe(0);
   expect(out).toEqual(['nothing to heal\n']);
 });
 
-test('heal says when an entry turned out to be undone already', async () => {
+test('heal reports an entry that was already undone', async () => {
   const { run, out } = await broken([paused('shop')], { mend: async () => null });
   expect(await run()).toBe(0);
   expect(out).toEqual(['nothing was left to undo; one entry taken out of the journal\n']);
@@ -69,7 +69,7 @@ test('heal says when an entry turned out to be undone already', async () => {
 test.each([
   ['no-engine', 69],
   ['rejected', 1],
-] as const)('heal where undoing fails with %s exits %i', async (kind, code) => {
+] as const)('when the undo fails with %s, heal exits with %i', async (kind, code) => {
   const { run, out, complaints, left } = await broken([paused('shop')], {
     mend: () => Promise.reject(new StackError(kind, 'it said no')),
   });
@@ -79,7 +79,7 @@ test.each([
   expect(await left()).toEqual(['shop']);
 });
 
-test('at the start, what was left behind is undone with a line each, and a running drill left alone', async () => {
+test('at startup, leftover faults are undone and logged, and a running drill is left alone', async () => {
   const { atStart, complaints, left } = await broken([
     paused('bank'),
     { ...paused('shop'), owner: await thisProcess() },
@@ -89,7 +89,7 @@ test('at the start, what was left behind is undone with a line each, and a runni
   expect(await left()).toEqual(['shop']);
 });
 
-test('at the start without healing, what is left behind is only counted', async () => {
+test('at startup with healing disabled, leftover faults are only listed', async () => {
   const { atStart, complaints, left } = await broken([
     paused('bank'),
     { ...paused('shop'), owner: await thisProcess() },
@@ -99,7 +99,7 @@ test('at the start without healing, what is left behind is only counted', async 
   expect(await left()).toEqual(['bank', 'shop']);
 });
 
-test('at the start, what cannot be undone is said and stops nothing', async () => {
+test('at startup, a fault that cannot be undone is reported and does not abort the command', async () => {
   const { atStart, complaints } = await broken([paused('shop')], {
     connect: () => Promise.reject(new StackError('no-engine', 'no container engine answers')),
   });
@@ -107,7 +107,7 @@ test('at the start, what cannot be undone is said and stops nothing', async () =
   expect(complaints).toEqual(['pause of patroni2 in "shop" could not be undone: no container engine answers']);
 });
 
-test('at the start, what a dead-man has undone is told once', async () => {
+test('at startup, a fault that the watchdog has undone is reported once', async () => {
   const { env, atStart, complaints } = await broken([paused('shop')]);
   await noteHealed(env, { at: new Date(2020, 9, 23, 21, 4, 30).getTime(), project: 'shop', text: 'etcd1 started' });
   await atStart({ heal: false });
@@ -115,7 +115,7 @@ test('at the start, what a dead-man has undone is told once', async () => {
   expect(complaints).toEqual(['healed in "shop" at Fri Oct 23 2020 21:04 by the dead-man: etcd1 started']);
 });
 
-test('with --read-only nothing is healed, and why is said', async () => {
+test('with --read-only, heal changes nothing and explains why', async () => {
   const { env, left } = await broken([paused('bank')]);
   const cli = join(import.meta.dirname, '../../../source/cli.ts');
   const { code, stderr } = await runCli([cli, 'heal', '--read-only'], { command: process.execPath, env });

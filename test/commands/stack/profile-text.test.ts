@@ -22,7 +22,7 @@ const plan: ProfilePlan = {
   missing: [],
 };
 
-test('a plan tells what comes of it, and each step with its request in one piece', () => {
+test('a plan lists its effects and its steps, and does not wrap the requests', () => {
   expect(profileText(plan, plain)).toBe(`full → minimal
   - writes to Postgres fail for about 2 s, which is as long
     as a switchover takes
@@ -34,17 +34,17 @@ steps
 `);
 });
 
-test('what stands in the way comes last', () => {
+test('unmet preconditions are listed last', () => {
   const text = profileText({ ...plan, missing: ['redis2 is paused: resume it first'] }, plain);
   expect(text.trimEnd().split('\n').slice(-2)).toEqual(['not now', '  - redis2 is paused: resume it first']);
 });
 
-test('where there is nothing to do, that is said', () => {
+test('an empty plan prints that there is nothing to do', () => {
   const text = profileText({ ...plan, from: 'minimal', steps: [], effects: [] }, plain);
   expect(text.split('\n')[0]).toBe('minimal is whole: nothing to do');
 });
 
-test('needs that were not measured are told as the limits they are', () => {
+test('memory needs that were not measured are shown as an upper limit', () => {
   const memory = { needsBytes: 2 ** 30, freesBytes: 0, measured: false, availableBytes: null };
   expect(profileText({ ...plan, memory }, plain)).toContain('memory: needs 1.0G at most\n');
 });

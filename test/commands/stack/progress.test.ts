@@ -45,7 +45,7 @@ test('without a terminal each change is one line', () => {
   );
 });
 
-test('without a terminal what goes on beside a step, and what lasts, is told now and then', () => {
+test('without a terminal, long steps print periodic updates and parallel tasks print their result', () => {
   const { progress, at, text } = plain();
   progress.step('engine');
   const beside = progress.beside('debian');
@@ -67,7 +67,7 @@ test.each([{ CI: 'true' }, { TERM: 'dumb' }])('%j gets plain lines even on a ter
   expect(text()).toBe('engine: there (0.0 s)\n');
 });
 
-/** A live progress on an emulated terminal; `text` is what a person sees. */
+/** Creates a live progress display on an emulated terminal; `text` returns what the user sees. */
 function live(columns: number, env: NodeJS.ProcessEnv = { LANG: 'C.UTF-8' }) {
   const terminal = emulator(columns, 20);
   const written: string[] = [];
@@ -89,7 +89,7 @@ function live(columns: number, env: NodeJS.ProcessEnv = { LANG: 'C.UTF-8' }) {
   };
 }
 
-test('on a terminal ended steps stay and the running one is drawn in place', async () => {
+test('on a terminal, finished steps remain and the running step is redrawn in place', async () => {
   const { progress, text, at } = live(50);
   progress.step('engine');
   progress.note('starting dockerd');
@@ -116,7 +116,7 @@ test('on a terminal ended steps stay and the running one is drawn in place', asy
   expect((await text()).split('\n').slice(3)).toEqual(['✓ health   2 of 2                           1.0 s']);
 });
 
-test('what goes on beside the steps has a line of its own below them, and stays when it is done', async () => {
+test('a parallel task has its own line below the steps, which remains when it is done', async () => {
   const { progress, text } = live(50);
   progress.step('engine');
   const beside = progress.beside('debian');
@@ -156,6 +156,6 @@ test('no line is longer than the terminal, and without UTF-8 and colour it is pl
   progress.close('done');
 });
 
-test('times are read easily', () => {
+test('durations are formatted in seconds or minutes', () => {
   expect([seconds(340), seconds(12_340), seconds(83_000)]).toEqual(['0.3 s', '12.3 s', '1 min 23 s']);
 });

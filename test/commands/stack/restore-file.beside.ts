@@ -13,10 +13,10 @@ import { within } from '../../helpers/within.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
-/** A file is checked before anything is connected. */
+/** No engine is needed, because the file is validated before any connection is made. */
 const env = { DOCKER_HOST: `unix://${folder}/none.sock`, XDG_STATE_HOME: folder };
 
-/** A gzip file of `start` and so many megabytes of `filler`: gzip members may simply follow each other. */
+/** Writes a gzip file of `start` followed by `megabytes` of `filler`, using concatenated gzip members. */
 function gzipFile(start: string, filler: string, megabytes: number): string {
   const path = join(folder, 'large.sql.gz');
   const member = gzipSync(Buffer.alloc(1024 * 1024, filler));
@@ -50,7 +50,7 @@ test('a device is refused without being read', async () => {
   expect(await runCli(['restore', '/dev/zero', '--yes'], { env })).toMatchObject({ code: 1 });
 });
 
-test('Ctrl+C ends the check of a large file', async () => {
+test('Ctrl+C interrupts the validation of a large file', async () => {
   const path = gzipFile(upTo('1\tä'), 'a row\n\n\n', 8192);
   const child = spawn(process.execPath, [cli, 'restore', path, '--yes'], {
     env: plainEnvironment(env),

@@ -35,12 +35,12 @@ let port = 0;
 
 async function connect(database: string, user = 'postgres'): Promise<pg.Client> {
   const client = new pg.Client({ host: '127.0.0.1', port, user, password: 'hidden1', database });
-  client.on('error', () => {}); // the swap ends sessions
+  client.on('error', () => {}); // swapping the databases terminates sessions
   await client.connect();
   return client;
 }
 
-/** The first value of the last statement, on a new connection. */
+/** Runs the statements on a new connection and returns the first value of the last one. */
 async function sql(database: string, ...statements: readonly string[]): Promise<unknown> {
   const client = await connect(database);
   try {
@@ -52,7 +52,7 @@ async function sql(database: string, ...statements: readonly string[]): Promise<
   }
 }
 
-/** The database `observer` is in no backup, so sessions there survive a swap. */
+/** Waits for a SQL condition in the database `observer`, which is in no backup, so its sessions survive the swap. */
 async function until(condition: string): Promise<void> {
   const client = await connect('observer');
   const deadline = Date.now() + 60_000;
@@ -101,7 +101,7 @@ const running = (statement: string): string =>
 const blocked = (statement: string): string =>
   `exists (select from pg_stat_activity where wait_event_type = 'Lock' and query like '${statement}%')`;
 
-/** Everything that a restore replaces, across two databases and the roles. */
+/** Samples the state that a restore replaces, across two databases and the roles. */
 const state = async () => ({
   rows: await sql('shop', 'select count(*)::int from orders'),
   indexes: await sql('shop', "select count(*)::int from pg_indexes where tablename = 'orders'"),
@@ -204,7 +204,7 @@ test('Ctrl+C, or an error in the dump, leaves the old data open to clients', asy
   await (await connect('shop', 'app')).end();
 });
 
-test('a disk that fills up during the load stops the restore before it stops the server', async () => {
+test('if the disk fills up during the load, the restore aborts before the server runs out of space', async () => {
   await makeOld();
   const stalling = join(folder, 'stalling.sql');
   writeFileSync(stalling, readFileSync(small, 'utf8').replace('CREATE INDEX', 'SELECT pg_sleep(60);\n$&'));
@@ -215,7 +215,7 @@ test('a disk that fills up during the load stops the restore before it stops the
   await expectClean(oldState);
 });
 
-test('without room it needs consent, and an interrupted restore is reported until one completes', async () => {
+test('without enough disk space, --in-place is required, and an interrupted restore is reported until one completes', async () => {
   await makeOld();
   await fillDisk(230_000);
   expect(await paws('restore', large, '--yes')).toMatchObject({
@@ -230,7 +230,7 @@ test('without room it needs consent, and an interrupted restore is reported unti
   await expect(connect('shop', 'app')).rejects.toMatchObject({ code: '53300' });
   expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
   expect(await paws('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('in-place restore') });
-  // The server remembers it too, for another machine and for a stack that was taken down meanwhile.
+  // The server records it too, so it is visible from another machine and after the stack was taken down.
   const elsewhere = { env: { XDG_STATE_HOME: join(folder, 'elsewhere') } };
   for (const command of ['status', 'doctor']) {
     const result = await runCli([command, '--json', '--project', project], elsewhere);
@@ -245,7 +245,7 @@ test('without room it needs consent, and an interrupted restore is reported unti
   expect(await paws('status')).toMatchObject({ code: 0 });
 });
 
-test('properties, odd names and function bodies survive, whatever holds on to the old databases', async () => {
+test('database properties, unusual names and function bodies survive a restore while clients use the old databases', async () => {
   const odd = `Odd "db's" \\ ä`;
   const quoted = pg.escapeIdentifier(odd);
   const body = "\n\\connect shop\nGRANT CONNECT ON DATABASE shop TO app;\nCOPY x FROM stdin;\nit's";

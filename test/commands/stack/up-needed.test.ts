@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** Before the small profile starts: the master that the Sentinel wrote down, whose data there is, and who runs. */
+/** Computes the extra services for the small profile, given Sentinel's saved master, the volumes and running services. */
 async function before(master: string, volumes: readonly string[], running: readonly string[] = []) {
   const notes: string[] = [];
   const ran: string[] = [];
@@ -46,27 +46,27 @@ async function before(master: string, volumes: readonly string[], running: reado
   return { needed: core === null ? null : await core.before(), notes, ran };
 }
 
-test('a master beside the profile is started too, with its Sentinels, and it is said', async () => {
+test('a master outside the profile is also started, with its Sentinels, and a note explains why', async () => {
   const { needed, notes } = await before('two', ['one', 'two', 'guard']);
   expect(needed).toEqual(['two', 'guard']);
   expect(notes).toEqual(['the last Redis master is two: starting two and guard too, for a while']);
 });
 
-test('whoever of them runs is not started', async () => {
+test('required members that already run are not started again', async () => {
   expect((await before('two', ['one', 'two', 'guard'], ['two'])).needed).toEqual(['guard']);
 });
 
-test('a Redis that runs without its Sentinels is not believed to be the master', async () => {
+test('a Redis that runs without its Sentinels is not assumed to be the master', async () => {
   expect((await before('two', ['one', 'two', 'guard'], ['one'])).needed).toEqual(['two', 'guard']);
 });
 
-test('Sentinels that run say themselves who is master', async () => {
+test('the saved configuration is not read when the Sentinels are running', async () => {
   const { needed, ran } = await before('two', ['one', 'two', 'guard'], ['one', 'two', 'guard']);
   expect(needed).toEqual([]);
   expect(ran).not.toContain('run');
 });
 
-test('nobody is needed beside a master of the profile, or where there is no other data', async () => {
+test('no extra members are needed if the master is in the profile or no other member has data', async () => {
   expect((await before('one', ['one', 'two', 'guard'])).needed).toEqual([]);
   const { needed, ran } = await before('two', ['one']);
   expect(needed).toBeNull();

@@ -7,7 +7,7 @@ import { docker, ensureImages } from '../../helpers/stack.ts';
 
 const project = 'built-here';
 
-test("up builds the missing image of another's stack, tells why it cannot, and leaves one that is there", async () => {
+test('up builds a missing image of a third-party stack, reports a failed build, and does not rebuild an existing image', async () => {
   await ensureImages();
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-built-'));
   const file = join(folder, 'compose.yaml');

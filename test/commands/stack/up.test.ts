@@ -49,7 +49,7 @@ const member = (service: string, state: State = {}) =>
     },
   });
 
-/** An engine and the programs that drive it; `after` is what exists once Compose has brought it up. */
+/** A fake engine with fake CLI commands. `after` lists the containers that exist after `compose up`. */
 function world(
   before: ContainerDetails[],
   after: ContainerDetails[] = before,
@@ -95,7 +95,7 @@ const upWith = (its: World, change: Partial<UpOptions> = {}) =>
   up({ ...base(its), profile: 'small', install: false, ...change });
 const downWith = (its: World, change: Partial<DownOptions> = {}) => down({ ...base(its), volumes: false, ...change });
 
-test('what is missing is started and awaited', async () => {
+test('up starts missing containers and waits until they are healthy', async () => {
   const its = world([], [member('db')]);
   expect(await upWith(its)).toBe(0);
   expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
@@ -103,7 +103,7 @@ test('what is missing is started and awaited', async () => {
   expect(stderr).toMatch(/theirs \(small\) is up: 1 container\n$/);
 });
 
-test('who is made anew is told, and that the others cannot lead meanwhile', async () => {
+test('up reports the containers that it recreates', async () => {
   const its = world([member('db')], undefined, {
     'docker compose --profile small --dry-run create': ' DRY-RUN MODE -  Container theirs-db-1  Recreate\n',
   });
@@ -112,14 +112,14 @@ test('who is made anew is told, and that the others cannot lead meanwhile', asyn
   expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
 });
 
-test('paused members are resumed before Compose is asked, and it is said', async () => {
+test('paused members are resumed before Compose runs, and this is reported', async () => {
   const its = world([member('db', { state: 'paused' })], [member('db')]);
   expect(await upWith(its)).toBe(0);
   expect(its.changed()[0]).toBe('docker unpause id-db');
   expect(stderr).toContain('resuming db');
 });
 
-test('members that leave the profile go one after the other, once the others are healthy, and volumes stay', async () => {
+test('members outside the profile are removed one at a time once the others are healthy, and their volumes are kept', async () => {
   const its = world([member('db'), member('db2'), member('web'), member('stranger')]);
   expect(await upWith(its)).toBe(0);
   expect(its.changed().slice(1)).toEqual([
@@ -130,7 +130,7 @@ test('members that leave the profile go one after the other, once the others are
   ]);
 });
 
-test('what leaves does not keep a sick stack from becoming smaller, and what stays is judged once it is gone', async () => {
+test('an unhealthy member does not block its own removal, and readiness is checked after it is gone', async () => {
   const its = world([member('db'), member('db2', { health: 'unhealthy' })]);
   const existing = async () => (await (await its.engine.connect()).list()).map(({ container }) => container.service);
   const judged: unknown[] = [];
@@ -146,7 +146,7 @@ const labelled = (service: string, system: string, state: State = {}) => {
   const { labels, ...rest } = member(service, state);
   return { ...rest, labels: { ...labels, 'paws-top.system': system } };
 };
-/** What moving takes, where nobody has to; tells for whom it was asked. */
+/** Fake action dependencies for a stack that needs no switchover. `asked` records the projects they were opened for. */
 function standingStill(its: World) {
   const asked: string[] = [];
   const seen = {
@@ -191,7 +191,7 @@ function standingStill(its: World) {
   return { asked, openMeans };
 }
 
-test('where members leave that may lead, it is a change of profile', async () => {
+test('removing members that could be leaders runs as a profile change', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
   const { asked, openMeans } = standingStill(its);
   expect(await upWith(its, { openMeans })).toBe(0);
@@ -199,20 +199,20 @@ test('where members leave that may lead, it is a change of profile', async () =>
   expect(its.changed().slice(1)).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
 });
 
-test('where leadership can’t move, nobody leaves, and why is said', async () => {
+test('if the switchover fails, no member is removed and the reason is reported', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
   expect(await upWith(its)).toBe(1);
   expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('nobody can be moved here');
 });
 
-test('who leaves and does not run holds nothing that could move', async () => {
+test('a stopped member is removed without a switchover', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni', { state: 'exited', exitCode: 0 })]);
   expect(await upWith(its)).toBe(0);
   expect(its.changed()).toContain('docker rm theirs-db2-1');
 });
 
-test('down has the members of every profile lead, and the others stop first', async () => {
+test('down moves leadership to the members that every profile has, and stops the others first', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni'), member('web')], [], { 'docker ps': 'id' });
   const { asked, openMeans } = standingStill(its);
   expect(await downWith(its, { openMeans })).toBe(0);
@@ -223,14 +223,14 @@ test('down has the members of every profile lead, and the others stop first', as
   ]);
 });
 
-test('down goes on where leadership can’t move, and says what that means', async () => {
+test('down continues if the switchover fails, and explains the consequence', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
   expect(await downWith(its)).toBe(0);
   expect(stderr).toMatch(/not moved \(nobody can be moved here\); .* will start others too/);
   expect(its.changed()[0]).toMatch(/ down --remove-orphans$/);
 });
 
-test('down with the data, or of the smallest profile, moves nobody', async () => {
+test('down does no switchover with --volumes or for the smallest profile', async () => {
   const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
   const { asked, openMeans } = standingStill(its);
   await downWith(its, { openMeans, volumes: true });
@@ -238,7 +238,7 @@ test('down with the data, or of the smallest profile, moves nobody', async () =>
   expect(asked).toEqual([]);
 });
 
-test('a stack that is broken once the others have left ends with 1', async () => {
+test('up exits with 1 if the stack is unhealthy after members were removed', async () => {
   const its = world([member('db'), member('db2')]);
   const ready = async () => ({ done: false, lines: ['no leader'] });
   expect(await upWith(its, { ready, deadlineMs: 0 })).toBe(1);
@@ -255,20 +255,20 @@ test('an unknown profile is a usage error before anything is done', async () => 
   expect(its.engine.calls.connect).toBe(0);
 });
 
-test('what Compose refuses ends with 1 and its words', async () => {
+test('a Compose failure exits with 1 and shows the Compose error', async () => {
   const its = world([], [], { 'docker compose --profile small up': 1 });
   expect(await upWith(its)).toBe(1);
   expect(stderr).toContain('starting the containers failed: it went wrong');
 });
 
-test('a stack that does not get well in time ends with 1 and the last words of whoever is not', async () => {
+test('a stack that is not healthy in time exits with 1 and shows the last log lines of the unhealthy containers', async () => {
   const sick = { ...member('db', { health: 'unhealthy' }), env: { DB_PASSWORD: 'hush' } };
   const its = world([], [sick], { 'docker logs': 'using hush\nbroken' });
   expect(await upWith(its, { deadlineMs: 0 })).toBe(1);
   expect(stderr).toContain('db: unhealthy\n  using ***\n  broken\n');
 });
 
-test('a deeper look decides when it is given', async () => {
+test('a custom readiness check takes precedence over container health', async () => {
   const its = world([], [member('db', { health: 'starting' })]);
   let looks = 0;
   const ready = async () => ({ done: ++looks === 2, lines: ['no leader yet'] });
@@ -276,7 +276,7 @@ test('a deeper look decides when it is given', async () => {
   expect(looks).toBe(2);
 });
 
-test('Ctrl+C ends it at once, whatever it waits for', async () => {
+test('Ctrl+C interrupts up immediately while it is waiting', async () => {
   const its = world([], [member('db', { health: 'starting' })]);
   const controller = new AbortController();
   const ready = async () => {
@@ -287,7 +287,7 @@ test('Ctrl+C ends it at once, whatever it waits for', async () => {
   expect(stderr).toContain('`paws-top up` goes on from here');
 });
 
-test('Ctrl+C ends down at once, whatever it waits for', async () => {
+test('Ctrl+C interrupts down immediately while it is waiting', async () => {
   const its = world([member('db')], [], { 'docker ps': 'id-db' });
   const controller = new AbortController();
   const run: Run = (argv, options) => {
@@ -299,13 +299,13 @@ test('Ctrl+C ends down at once, whatever it waits for', async () => {
   expect(stderr).toContain('`paws-top down` goes on from here');
 });
 
-test('down is left to Compose, with every profile', async () => {
+test('down runs compose down with all profiles enabled', async () => {
   const its = world([member('db')], [], { 'docker ps': 'id-db' });
   await downWith(its);
   expect(its.changed()[0]).toBe('docker compose --profile small --profile large down --remove-orphans');
 });
 
-test('where Compose cannot, down goes by the labels', async () => {
+test('if Compose fails, down removes resources by their labels', async () => {
   const answers = {
     'docker ps': 'a b',
     'docker network ls': 'n',
@@ -323,14 +323,14 @@ test('where Compose cannot, down goes by the labels', async () => {
   expect(stderr).toContain('removed 2 containers, 1 networks, 1 volumes');
 });
 
-test('down with nothing there says so and is done', async () => {
+test('down with no containers reports that and succeeds', async () => {
   const its = world([], [], { 'docker volume ls': 'v' });
   expect(await downWith(its)).toBe(0);
   expect(its.changed()).toEqual([]);
   expect(stderr).toBe('nothing of "theirs" is there; 1 volumes stay\n');
 });
 
-test('secrets go with the volumes, and stay without', async () => {
+test('the secrets file is deleted only together with the volumes', async () => {
   const secrets = join(folder, 'state/paws-top/theirs/secrets.env');
   mkdirSync(join(secrets, '..'), { recursive: true });
   writeFileSync(secrets, 'A=b');
@@ -339,13 +339,13 @@ test('secrets go with the volumes, and stay without', async () => {
     return (await import('node:fs')).existsSync(secrets);
   };
   expect(await remaining(false)).toBe(true);
-  expect(await remaining(true, world([], [], { 'docker volume ls': 1 }))).toBe(true); // there may be some
+  expect(await remaining(true, world([], [], { 'docker volume ls': 1 }))).toBe(true); // volumes may still exist
   expect(stderr).toContain('volume ls --quiet failed: it went wrong');
-  expect(await remaining(true, world([]), false)).toBe(true); // another machine's volumes were not made with them
+  expect(await remaining(true, world([]), false)).toBe(true); // a remote engine's volumes were not created with these secrets
   expect(await remaining(true)).toBe(false);
 });
 
-test('a service’s state is told in one word', () => {
+test('each service state has a short label and a tone', () => {
   const [service] = servicesOf(file, 'small');
   if (service === undefined) throw new Error('the profile has a service');
   const seen = (state?: State) => rowOf(service, state === undefined ? [] : [member('db', state)]);
@@ -356,7 +356,7 @@ test('a service’s state is told in one word', () => {
   expect(seen({ health: 'starting' })).toMatchObject({ state: 'starting', tone: 'busy' });
 });
 
-test('Sentinels leave before Redis, Redis before Patroni, etcd last', () => {
+test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', () => {
   const services = ['etcd9', 'patroni9', 'redis9', 'sentinel9', 'app9'];
   const stack = parseComposeFile(`services: {${services.map((name) => `${name}: {}`).join(', ')}}`, {});
   const containers = services.map((name) => ({
@@ -386,7 +386,7 @@ function awaiting(list: Engine['list'], deadlineMs?: number, log = ''): Promise<
   });
 }
 
-test('health is asked again until all are well', async () => {
+test('health is polled until all containers are healthy', async () => {
   const engine = fakeEngine([member('db', { health: 'starting' })]);
   const connected = await engine.connect();
   const waiting = awaiting(async () => {
@@ -399,13 +399,13 @@ test('health is asked again until all are well', async () => {
   expect(stderr).toMatch(/^db: starting\ndb: healthy\nhealth: 1 of 1 healthy/);
 });
 
-test('who does not get well is told with its last lines, without passwords and escape sequences', async () => {
+test('an unhealthy container is reported with its last log lines, without passwords or escape sequences', async () => {
   const log = '\x1b[31mFATAL postgres://app:staple@db/app\x1b[0m\n';
   expect(await awaiting(async () => [member('db', { health: 'unhealthy' })], 0, log)).toBe(false);
   expect(stderr).toContain('\ndb: unhealthy\n  FATAL postgres://app:***@db/app\n');
 });
 
-test('an engine that misses a deadline is asked again, until the time is over', async () => {
+test('an engine timeout is retried until the overall timeout expires', async () => {
   const missed = new StackError('timeout', 'the engine has not answered');
   const answers = [missed, [member('db')]];
   const list = async () => {

@@ -8,7 +8,7 @@ import * as h from '../../helpers/snapshots.ts';
 const text = (options: Partial<Parameters<typeof statusText>[1]>, ...modifiers: h.Modifier[]) =>
   statusText(report(h.having(h.healthySnapshot(), ...modifiers)), { color: false, width: 80, ...options });
 
-test('a healthy stack on 80 columns', async () => {
+test('renders a healthy stack in 80 columns', async () => {
   const lines = (await text({})).split('\n');
   expect(lines.slice(0, 7)).toEqual([
     'OK  paws · full · 13 containers',
@@ -24,7 +24,7 @@ test('a healthy stack on 80 columns', async () => {
   expect(lines).toContain('containers  13/13 running');
 });
 
-test('trouble stands at the top in words, and on the line of its member', async () => {
+test('problems are described at the top and in the row of their member', async () => {
   const shown = await text({}, h.stopped('patroni3'), h.silent('etcd1'));
   expect(shown).toMatch(/^DEGRADED {2}paws/);
   expect(shown).toMatch(/\n {2}degraded {2}patroni3 \(replica\) is stopped \(exit 137\)/);
@@ -32,12 +32,12 @@ test('trouble stands at the top in words, and on the line of its member', async 
   expect(shown).toMatch(/\n {2}patroni3 .*container exited/);
 });
 
-test('a replica of Redis is one, as on the screen', async () => {
+test('a Redis replica is labelled "replica", as in the UI, and never "slave"', async () => {
   expect(await text({})).toMatch(/\n {2}redis2 +replica /);
   expect(await text({})).not.toMatch(/slave/);
 });
 
-test('old figures are not shown as current ones', async () => {
+test('stale metrics are not shown as current', async () => {
   const line = (await text({}, h.silent('etcd1'))).split('\n').find((entry) => entry.startsWith('  etcd1'));
   expect(line).not.toContain('18 204');
 });
@@ -58,19 +58,19 @@ describe('lines', () => {
     }
   });
 
-  test('say the same with colour and without', async () => {
+  test('have the same text with and without colour', async () => {
     const coloured = await text({ color: true }, ...shape);
     expect(coloured).toContain('\u001b[');
     expect(stripVTControlCharacters(coloured)).toBe(await text({}, ...shape));
     expect(await text({}, ...shape)).not.toContain('\u001b');
   });
 
-  test('are plain ASCII when asked', async () => {
+  test('are plain ASCII with the ascii option', async () => {
     expect(await text({ ascii: true }, ...shape)).toMatch(/^[\x20-\x7e\n]*$/);
   });
 });
 
-test('smaller stacks show only what they have', async () => {
+test('smaller stacks show only the systems that they have', async () => {
   const minimal = await statusText(report(h.healthySnapshot({ profile: 'minimal' })), { color: false, width: 80 });
   expect(minimal).toContain('can lose  etcd 1 · patroni 0 · redis 0\n');
   expect(minimal).not.toContain('sentinel');

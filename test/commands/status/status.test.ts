@@ -19,7 +19,7 @@ function watching(connect: Parameters<typeof createMonitor>[0]['connect']): Stat
   });
 }
 
-test('an engine that takes the connection and never answers is unknown when the time is over', async () => {
+test('an engine that accepts the connection but never responds gives unknown after the timeout', async () => {
   let text = '';
   const write = async (part: string) => {
     text += part;
@@ -33,7 +33,7 @@ test('an engine that takes the connection and never answers is unknown when the 
   });
 });
 
-test('the exit code waits until the report is out', async () => {
+test('status returns its exit code only after the report has been written', async () => {
   let out = false;
   const write = async () => {
     await sleep(20);

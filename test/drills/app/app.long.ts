@@ -20,11 +20,11 @@ const well = '"status":"ok"';
 const kinds = ['patroni-leader-kill', 'patroni-switchover', 'redis-master-kill'];
 const drills = Array.from({ length: Number(process.env.PAWS_DRILLS ?? 3) }, (_, run) => kinds[run % kinds.length]);
 
-/** curl in a loop, which prints when it was answered well. One that hangs keeps no other waiting. */
+/** Runs curl in a loop and prints the time of each healthy response. A hanging request does not delay the next. */
 const prober = `while sleep 0.05; do { [[ $(curl -s --noproxy '*' -m 1 "$0") == *"$1"* ]] && date +%s%3N; } & done`;
 
 test(
-  'the outage of an application is what another prober sees, and how much of it was its own',
+  'an application’s measured downtime matches that of an independent prober',
   async () => {
     const url = `http://127.0.0.1:${await portOf('backend')}/health`;
     const folder = mkdtempSync(join(tmpdir(), 'paws-top-app-'));
@@ -62,14 +62,14 @@ test(
   drills.length * 80_000,
 );
 
-test('an application that is not well before is no part of a drill', async () => {
+test('a drill is not run if the application is already unhealthy', async () => {
   const { code, report } = await startDrill(['etcd-move-leader', '--app', 'http://127.0.0.1:1/', '--yes', '--json'])
     .finished;
   expect(code).toBe(2);
   expect(report?.why).toContain('http://127.0.0.1:1/ is not well before anything is broken: ECONNREFUSED');
 });
 
-test('an application is asked as the flags say, and a recording has what became of it', async () => {
+test('an application is checked as the flags specify, and the recording includes its result', async () => {
   const { file } = await startRecording();
   const url = `http://127.0.0.1:${await portOf('backend')}/students`;
   const { report } = await drilled(
@@ -83,7 +83,7 @@ test('an application is asked as the flags say, and a recording has what became 
   expect(await eventually(() => soFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({ apps: report.apps });
 });
 
-test('who goes on writing to the former master of Redis is named, and not the backend, which follows', async () => {
+test('a client that keeps writing to the former Redis master is reported, but not the backend, which follows the failover', async () => {
   const master = (await okReport()).redis?.master ?? '';
   const url = `redis://:${await inside(master, 'echo $REDIS_PASSWORD')}@127.0.0.1:${await portOf(master)}`;
   const script = `const redis = new (require('ioredis'))(process.env.URL, { retryStrategy: () => 100 }).on('error', String);

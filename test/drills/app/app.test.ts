@@ -28,7 +28,7 @@ const answers = (
 const resultOf = (all: readonly Answer[], writableAt: number | null = 5_000) =>
   appResult({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt });
 
-test('an outage is the longest time between two good answers, and what was after the databases is its own', () => {
+test('an outage is the longest gap between good responses, and the part after database recovery is the application’s own', () => {
   const result = resultOf(answers([0, 1_000, null], [1_000, 8_000, 'HTTP 500'], [8_000, 12_000, null]));
   expect(result).toEqual({
     app: 'http://shop/',
@@ -43,7 +43,7 @@ test('an outage is the longest time between two good answers, and what was after
   expect(appWords(result)).toBe('http://shop/ answered again after 7.0 s, 3.0 s after its databases took writes.');
 });
 
-test('one that goes on has no outage, one that does not come back has no end of it', () => {
+test('an application that keeps responding has no outage, and one that never recovers fails the drill', () => {
   expect(resultOf(answers([0, 9_000, null]))).toMatchObject({ backMs: 0, outageMs: 100, ownMs: null, failed: 0 });
   const lost = resultOf(answers([0, 1_000, null], [1_000, 9_000, 'ECONNREFUSED']));
   expect(lost).toMatchObject({ backMs: null, outageMs: null, why: 'ECONNREFUSED' });
@@ -67,7 +67,7 @@ describe('an application that is failing when the drill ends', () => {
     ]);
   const options = { color: false, ascii: false, width: 120 };
 
-  test('keeps the figures of its first recovery, and fails the drill', () => {
+  test('keeps the measurements of its first recovery, and fails the drill', () => {
     const report = judged(relapse);
     expect(report).toMatchObject({
       verdict: 'failed',
@@ -84,13 +84,13 @@ describe('an application that is failing when the drill ends', () => {
   test.each([
     ['database', { databaseOutages: [{ start: 47_900, end: 52_000 }] }],
     ['stopped', { isStopped: true }],
-  ])('is not blamed, and the drill does not pass: %s', (excused, more) => {
+  ])('is excused, and the drill is inconclusive: %s', (excused, more) => {
     const report = withLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
     expect(report).toMatchObject({ verdict: 'inconclusive', apps: [{ excused, backMs: 2_020 }] });
     expect(junit([report])).not.toContain('<failure');
   });
 
-  test('is blamed if it had been failing long before its database did', () => {
+  test('fails the drill if it was failing long before its database was', () => {
     const databaseOutages = [
       { start: 1_000, end: 2_500 },
       { start: 60_000, end: 62_000 },
@@ -99,14 +99,14 @@ describe('an application that is failing when the drill ends', () => {
     expect(report).toMatchObject({ verdict: 'failed', apps: [{ backMs: null }] });
   });
 
-  test('and recovers with its database a second time has no delay of its own', () => {
+  test('has no delay of its own if it then recovers together with its database', () => {
     const all = [...relapse, ...answers([52_000, 54_000, null])];
     const report = judged(all, { databaseOutages: [{ start: 47_900, end: 52_000 }] });
     expect(report).toMatchObject({ verdict: 'passed', apps: [{ ownMs: 20 }] });
   });
 });
 
-test('what somebody wrote stays text, and secrets are not printed', () => {
+test('reports escape user-supplied text and redact secrets', () => {
   const odd = nameOf({ url: 'http://me:s3cret@shop/?token=s3cret&q=%3Cb%3E\u001b[31m' });
   expect(odd).toContain('me:***@shop/?token=***');
   const app = { ...resultOf(answers([0, 1_000, null], [1_000, 9_000, '<b>&\u001b[31m'])), app: `<i>${odd}` };
@@ -117,7 +117,7 @@ test('what somebody wrote stays text, and secrets are not printed', () => {
   expect(texts[1]).toContain('&lt;i&gt;');
 });
 
-test('names of a million characters, with markup and controls, stay text in every report', () => {
+test('huge names with markup and control characters are truncated and escaped in every report', () => {
   const odd = `<b>]]>\u001b[31m\u0000${'x'.repeat(1e6)}`;
   const names = [nameOf({ url: `http://shop/${odd}` }), nameOf({ command: `echo ${odd}` })];
   const stranded = [{ client: odd, system: 'patroni', connections: 1, member: 'patroni1', leader: 'patroni2' }];
@@ -136,11 +136,11 @@ test.each([
   'psql postgres://app:hush@db/shop',
   'redis-cli -a hush ping',
   "curl -u me:hush -H 'Authorization: Bearer hush' http://shop/?token=hush",
-])('a command is named without its password: %s', (command) => {
+])('a command’s password is redacted from its name: %s', (command) => {
   expect(nameOf({ command })).not.toContain('hush');
 });
 
-test('cures fit what was seen, and stand in every report with their sources', async () => {
+test('remedies match the observed symptoms, and appear in every report format with their sources', async () => {
   const after = (backAt: number, why: string) =>
     withCures(
       withApps(patroniLeaderKill, [resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null]))]),
@@ -157,7 +157,7 @@ test('cures fit what was seen, and stand in every report with their sources', as
   );
 });
 
-test('a drill file says what an application is held to', () => {
+test('an application is checked against the limits in a drill file', () => {
   const held = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
   const report = withApps(patroniLeaderKill, [
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
@@ -181,7 +181,7 @@ test.each([
   [{ url: 'http://shop', headers: { a: 'b\nc' } }, 'a header of an app is a name and one line'],
   ['http://me:100%@shop', 'is written %25'],
   [7, 'an app is a URL, or has the keys url or command'],
-])('%j is refused in words', (value, why) => {
+])('%j is rejected with an explanation', (value, why) => {
   expect(() => appsIn(value, fail)).toThrow(why);
 });
 

@@ -6,7 +6,7 @@ import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { seeing } from '../../actions/fake-means.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
-/** An application that answers these paths alone; the requests that it got. */
+/** Starts an application that returns 200 only for these paths, and records the requests it receives. */
 async function application(...well: readonly string[]) {
   const asked: string[] = [];
   const server = createServer(({ method, url }, answer) => {
@@ -19,7 +19,7 @@ async function application(...well: readonly string[]) {
   return { asked, port: typeof address === 'object' && address !== null ? address.port : 0 };
 }
 
-test('ports that clients of the databases publish are asked by GET alone, each where it says whether it is well', async () => {
+test('the published ports of database clients are probed with GET only, until a health check path responds', async () => {
   const shop = await application('/healthz', '/');
   const site = await application('/');
   const silent = await application();

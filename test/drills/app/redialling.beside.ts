@@ -21,7 +21,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => former.stop());
 
-/** A server that writes ten times a second through a pg.Pool, which closes its connection after each error. Returns the client's name. */
+/** Starts a server that writes ten times a second through a pg.Pool, which disconnects on each error. Returns its client name. */
 function startClient(): string {
   const script = `const pool = new (require("pg").Pool)({ max: 4 });
     require("net").createServer().listen(0, "127.0.0.1");

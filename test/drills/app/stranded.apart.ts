@@ -15,7 +15,7 @@ const project = 'stranded';
 const drills = Number(process.env.PAWS_DRILLS ?? 2);
 const variant = join(import.meta.dirname, 'variant.ts');
 
-/** One that the engine chooses would be another after each start. */
+/** Picks a fixed port, because one assigned by the engine would change on each container start. */
 async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -63,7 +63,7 @@ postgresql:
 `,
 });
 
-/** A program of this machine, for the length of the test. */
+/** Runs a local Node program until the test ends. */
 function program(...words: readonly string[]) {
   const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill());
@@ -77,7 +77,7 @@ const container = (name: string) => ({ name, said: () => stack.compose('logs', '
 const connectedAt = async ({ said }: ReturnType<typeof container>): Promise<number> =>
   Number((await said()).match(/\d{13}/g)?.at(-1));
 
-test('after each change of leader those who stay behind are named within 3 s, and nobody else', {
+test('after each leader change, exactly the stranded clients are reported within 3 s', {
   timeout: 60_000 + drills * 120_000,
 }, async () => {
   const well = () => stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
@@ -101,7 +101,7 @@ test('after each change of leader those who stay behind are named within 3 s, an
   for (let run = 0; run < drills; run += 1) {
     for (const one of keepers) await eventually(async () => (await connectedAt(one)) > mendedAt || null, 30_000);
     const member = (await well()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
-    // Each kind meets each member.
+    // Alternate so that each drill is run against each member.
     const drill = (run + 1) % 4 < 2 ? 'patroni-switchover' : 'patroni-leader-kill';
     const { stdout } = await runCli(['drill', drill, '--yes', '--json', '--project', project], { timeoutMs: 150_000 });
     const report = JSON.parse(stdout) as DrillReport;
@@ -118,7 +118,7 @@ test('after each change of leader those who stay behind are named within 3 s, an
     }));
     expect(new Set(report.stranded)).toEqual(new Set(expected));
     expect(new Set(report.cures?.map(({ of }) => of))).toEqual(new Set(['stranded', 'late']));
-    // It has not seen the change.
+    // A fresh status call, which did not observe the failover, finds the same clients.
     expect(new Set((await well()).stranded)).toEqual(new Set(expected));
 
     const injectedAt = Date.parse(report.injectedAt ?? '');
@@ -127,7 +127,7 @@ test('after each change of leader those who stay behind are named within 3 s, an
     expect(new Set(named.map(({ subject }) => subject)), await watcher.said()).toEqual(
       new Set(behind.map(({ name }) => name)),
     );
-    // One with a fixed member has no connection until that is back.
+    // A client pinned to one member has no connection until that member is back.
     const took = await Promise.all(
       behind.map(
         async (one) =>

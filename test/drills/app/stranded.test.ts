@@ -7,7 +7,7 @@ import { details } from '../../helpers/fake-engine.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { accessTo } from '../../systems/fake-server.ts';
 
-/** Lines of /proc/net/tcp as a kernel writes them. */
+/** Lines of /proc/net/tcp in the kernel's format. */
 const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 00000000:0BB8 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1
    1: 0A051CAC:C350 02021CAC:1538 01 00000000:00000000 00:00000000 00000000     0        0 2 1
@@ -16,7 +16,7 @@ const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->whe
    4: 0000000000000000FFFF00000A051CAC:C353 0000000000000000FFFF000003021CAC:1538 01 00000000:00000000 00:00000000 00000000 0 0 4 1
 `;
 
-test('whom a container talks to is read from the kernel; what listens, or is over, is nobody', () => {
+test('a container’s peers are read from /proc/net/tcp, ignoring listening and closed sockets', () => {
   expect(peersIn(table)).toEqual(['172.28.2.2:5432', '172.28.2.2:5432', '172.28.2.3:5432']);
 });
 
@@ -42,7 +42,7 @@ const strandedWith = (...peers: string[]) => {
   });
 };
 
-test('who holds on to the former leader alone is named; who has found the new one may read from the old', async () => {
+test('a client connected only to the former leader is reported, but not one that is also connected to the new leader', async () => {
   const held = await strandedWith(`${before}:5432`, `${before}:5432`);
   expect(held).toEqual([
     { client: 'backend', system: 'patroni', connections: 2, member: 'patroni2', leader: 'patroni3' },

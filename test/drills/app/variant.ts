@@ -3,9 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 
 /**
- * A backend with two connections, as good or bad as it is told: `variant HABIT HOST:PORT…`. It prints when it has connected.
- * follows: looks for the leader whenever a write fails. keeps: looks for it at SIGHUP alone, and closes nothing until then.
- * fixed: knows one member, and writes there whatever that says. undoes: the same, in transactions that it rolls back.
+ * A test client with two connections: `variant MODE HOST:PORT…`. It prints the time whenever it has connected. Modes:
+ * follows: looks for the leader whenever a write fails.
+ * keeps: keeps its connections open, and only looks for the leader on SIGHUP.
+ * fixed: knows one member, and keeps writing to it even if it is read-only.
+ * undoes: like fixed, but in transactions that it rolls back.
  */
 const [habit, ...places] = process.argv.slice(2);
 
@@ -40,13 +42,13 @@ async function serve(): Promise<void> {
   for (;;) {
     for (const place of places) {
       const sockets = [1, 2].map(() => new Socket({ allowHalfOpen: habit === 'keeps' }));
-      await use(place, sockets).catch(() => {}); // on to the next one
+      await use(place, sockets).catch(() => {}); // try the next address
       for (const socket of sockets) socket.destroy();
       await sleep(200);
     }
   }
 }
 
-// Dead connections alone keep no process alive.
+// Keep the process alive, which dead connections alone would not do.
 setInterval(() => {}, 60_000);
 void serve();

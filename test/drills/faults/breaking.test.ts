@@ -12,11 +12,11 @@ import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { ownState } from '../journal-entries.ts';
 
-/** Says that it is there, and stays until nobody needs it. */
+/** A stand-in watchdog that prints "ready" and then idles. */
 const standsBy = [process.execPath, '-e', 'console.log("ready"); setTimeout(() => {}, 20000)', '--'];
 const seen = { report: { patroni: null, redis: null, etcd: null }, snapshot: {} } as unknown as Seen;
 
-/** A drill that does these to redis1 and redis2, on an engine that does as `parts` say. */
+/** Sets up a drill that injects these faults into redis1 and redis2, on a fake engine with `parts` as overrides. */
 async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Control> = {}, afterMs = 0) {
   const env = ownState();
   const fake = fakeControl(parts);
@@ -75,7 +75,7 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
   return { begin, safety, journal, left, recorder, plan, stop, calls: fake.calls, engines };
 }
 
-test('each fault is in the journal before any is injected, and nothing is left there once they are undone', async () => {
+test('all faults are journaled before any is injected, and the journal is empty after the undo', async () => {
   const noted: string[][] = [];
   const drill = await drillWith(['kill', 'pause'], {
     kill: async () => void noted.push(await drill.left()),
@@ -91,7 +91,7 @@ test('each fault is in the journal before any is injected, and nothing is left t
   expect(drill.calls).toEqual(expect.arrayContaining(['start redis1', 'unpause redis2']));
 });
 
-test('a fault that comes later is noted when it comes, since a young one is waited for', async () => {
+test('a delayed fault is journaled only when it is due, because healing waits on recent entries', async () => {
   const noted: string[][] = [];
   const note = async () => void noted.push(await drill.left());
   const drill = await drillWith(['kill', 'pause'], { kill: note, pause: note }, 200);
@@ -99,7 +99,7 @@ test('a fault that comes later is noted when it comes, since a young one is wait
   expect(noted).toEqual([['kill: redis1'], ['kill: redis1', 'pause: redis2']]);
 });
 
-test('an injection that is refused undoes the others, and what was broken is not called not run', async () => {
+test('a rejected injection undoes the other faults, and the drill is not reported as not run', async () => {
   const drill = await drillWith(['kill', 'pause'], {
     pause: () => Promise.reject(new StackError('rejected', 'no cgroup freezer')),
   });
@@ -111,7 +111,7 @@ test('an injection that is refused undoes the others, and what was broken is not
   expect(end(false)).toMatchObject({ verdict: 'failed', healed: false, why: /^Not everything is healed/ });
 });
 
-test('an injection that the engine did not answer is waited for before its entry goes', async () => {
+test('an injection that timed out is waited for before its journal entry is removed', async () => {
   const drill = await drillWith(['pause'], {
     pause: async () => {
       setTimeout(() => drill.engines.put(details('redis1', 'paused')), 1_000);
@@ -123,7 +123,7 @@ test('an injection that the engine did not answer is waited for before its entry
   expect(await drill.left()).toEqual([]);
 });
 
-test('what cannot be undone stays in the journal, and the drill says why it ended', async () => {
+test('a fault that cannot be undone stays in the journal, and the drill reports the original error', async () => {
   const drill = await drillWith(['kill', 'pause'], {
     pause: () => Promise.reject(new StackError('rejected', 'no cgroup freezer')),
     start: () => Promise.reject(new StackError('rejected', 'no space left')),
@@ -133,7 +133,7 @@ test('what cannot be undone stays in the journal, and the drill says why it ende
   await expect(drill.safety.heal()).rejects.toThrow('no space left');
 });
 
-test('one that is stopped before the second fault comes breaks nothing more', async () => {
+test('a drill that is stopped before its second fault injects nothing more', async () => {
   const drill = await drillWith(['kill', 'pause'], {}, 60_000);
   const begun = drill.begin();
   await expect.poll(() => drill.calls.join()).toMatch(/^kill redis1/);
@@ -143,7 +143,7 @@ test('one that is stopped before the second fault comes breaks nothing more', as
   expect(await drill.left()).toEqual([]);
 });
 
-test('what somebody else has undone meanwhile is told', async () => {
+test('healing reports that another process has already undone the fault', async () => {
   const drill = await drillWith(['kill']);
   await drill.begin();
   const [entry] = (await drill.journal.list()).entries;
@@ -151,7 +151,7 @@ test('what somebody else has undone meanwhile is told', async () => {
   expect(await drill.safety.heal()).toBe(false);
 });
 
-test('a dead-man that died is replaced before anything more is broken', async () => {
+test('a dead watchdog is replaced before another fault is injected', async () => {
   const { journal, plan, recorder } = await drillWith(['kill']);
   const env = ownState();
   const started = `${env.XDG_STATE_HOME}/started`;

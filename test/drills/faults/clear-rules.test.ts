@@ -23,7 +23,7 @@ test('a namespace that never had a firewall rule is confirmed clean without nf_t
   expect(clearWith('echo "-P INPUT ACCEPT"')).toBe(0);
 });
 
-test('it is not confirmed clean if no variant lists the rules, or if our chain is listed', () => {
+test('a namespace is not confirmed clean if no iptables variant can list the rules, or if the paws-top chain is listed', () => {
   expect(clearWith(unsupported)).toBe(1);
   expect(clearWith('echo "-N PAWS-TOP-CUT"')).toBe(1);
 });

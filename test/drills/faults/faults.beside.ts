@@ -44,7 +44,7 @@ function target(name: keyof typeof ids): Target {
   return { name, system: 'redis', container: `paws-top-faults-${name}`, containerId: ids[name] };
 }
 
-/** Undoing before it is broken does nothing; `mend` undoes it, and once more, which does nothing again. */
+/** Injects a fault, after checking that an early undo does nothing. `mend` undoes it and checks that a second undo does nothing. */
 async function broken(fault: Fault, name: keyof typeof ids = 'victim') {
   const { undo, inject } = await prepareFault(fault, target(name), ground);
   const undoAll = async () => {
@@ -76,7 +76,7 @@ const state = async (name: keyof typeof ids) => (await engine.inspect(ids[name])
 const answers = async (name: (typeof names)[number], via?: string) =>
   eventually(async () => ((await ask(name, 'ping', via)) === 'pong' ? true : null), 5_000);
 
-test.each(['kill', 'stop'] as const)('%s: nobody is there, and after the undo it is', async (kind) => {
+test.each(['kill', 'stop'] as const)('%s refuses connections until it is undone', async (kind) => {
   const { mend } = await broken({ kind });
   expect(await state('victim')).toBe('exited');
   expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
@@ -84,7 +84,7 @@ test.each(['kill', 'stop'] as const)('%s: nobody is there, and after the undo it
   await answers('victim');
 });
 
-test('restart: another process, and nothing to undo', async () => {
+test('restart starts a new process and leaves nothing to undo', async () => {
   const before = await startedAt('victim');
   const { mend } = await broken({ kind: 'restart' });
   expect(await startedAt('victim')).toBeGreaterThan(before ?? Number.POSITIVE_INFINITY);
@@ -92,14 +92,14 @@ test('restart: another process, and nothing to undo', async () => {
   await answers('victim');
 });
 
-test('pause: connections are taken, questions are not answered', async () => {
+test('pause accepts connections but answers no requests', async () => {
   const { mend } = await broken({ kind: 'pause' });
   expect(await ask('victim', 'ping')).toBe('no answer');
   expect(await mend()).toEqual(['victim unpaused']);
   await answers('victim');
 });
 
-test('crash: postgres dies, its container does not', async () => {
+test('crash kills postgres but not its container', async () => {
   const postmaster = () =>
     eventually(async () => {
       const { exitCode, output } = await engine.control.command(ids.postgres, [
@@ -122,12 +122,12 @@ test('crash: postgres dies, its container does not', async () => {
   expect(await mend()).toEqual([null]);
 });
 
-test('crash of a container without postgres says so', async () => {
+test('crash fails with an explanation in a container without postgres', async () => {
   const { inject } = await prepareFault({ kind: 'crash' }, target('victim'), ground);
   await expect(inject()).rejects.toThrow('the postgres process of victim could not be killed: there is none');
 });
 
-test('partition: cut from members both ways, standing connections too; the host and others still reach it', async () => {
+test('partition blocks member traffic in both directions, including open connections, but not the host or other containers', async () => {
   const [standing, other] = [
     await openLine('peer', addressOf('victim')),
     await openLine('bystander', addressOf('victim')),
@@ -154,7 +154,7 @@ test('partition: cut from members both ways, standing connections too; the host 
   expect([await ask('peer', 'ping', 'victim'), await ask('victim', 'ping', 'peer')]).toEqual(['pong', 'pong']);
 });
 
-test('isolate: off its network; back with address, aliases and published port', async () => {
+test('isolate disconnects the network, and the undo restores the address, aliases and published port', async () => {
   const before = await engine.control.networksOf(ids.victim);
   expect(before).toMatchObject([{ ipv4: addressOf('victim'), aliases: ['victim-one', 'victim-two'] }]);
   const { mend } = await broken({ kind: 'isolate' });
@@ -167,7 +167,7 @@ test('isolate: off its network; back with address, aliases and published port', 
   for (const via of [addressOf('victim'), 'victim-one', 'victim-two']) await answers('peer', via);
 });
 
-test('back on the network under another address and without its aliases, it is put right', async () => {
+test('the undo corrects a container that was reconnected with another address and no aliases', async () => {
   const { mend } = await broken({ kind: 'isolate' });
   const wrong = { network: 'paws-top-faults', ipv4: '172.29.78.99', ipv6: null, aliases: [], links: [] };
   await engine.control.connect(ids.victim, wrong);
@@ -175,7 +175,7 @@ test('back on the network under another address and without its aliases, it is p
   await answers('peer', 'victim-two');
 });
 
-test('what ended meanwhile is put back on its network, and started by nobody', async () => {
+test('the undo reconnects a container that has exited meanwhile, but does not start it', async () => {
   const { mend } = await broken({ kind: 'isolate' });
   await engine.control.kill(ids.victim);
   expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
@@ -184,7 +184,7 @@ test('what ended meanwhile is put back on its network, and started by nobody', a
   await answers('peer', 'victim-one');
 });
 
-test('loss of 50 % each way: about a quarter of all questions is answered', async () => {
+test('with 50 % packet loss in each direction, about a quarter of the requests are answered', async () => {
   const share = async () => Number(await ask('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 5_000)) / 1000;
   const whole = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
   await whole();
@@ -196,7 +196,7 @@ test('loss of 50 % each way: about a quarter of all questions is answered', asyn
   await whole();
 });
 
-test('rate of 256 kbit/s: 64 KiB take their two seconds', async () => {
+test('at a rate of 256 kbit/s, 64 KiB take about two seconds', async () => {
   const took = async () => {
     const begun = performance.now();
     expect(await ask('victim', 'bulk', undefined, 15_000)).toHaveLength(65_536);
@@ -221,7 +221,7 @@ test('rate and loss at once are both undone', async () => {
   expect(await ask('peer', 'ping', 'victim')).toBe('pong');
 });
 
-test('delay: measured where the kernel has it, else refused in so many words', async () => {
+test('delay adds latency if the kernel has netem, and is otherwise rejected with an explanation', async () => {
   const can = await hasNetem(engine.control, ids.victim, project);
   const fault: Fault = { kind: 'delay', ms: 200, jitterMs: 10 };
   if (!can) {
@@ -237,14 +237,14 @@ test('delay: measured where the kernel has it, else refused in so many words', a
   expect(links.output.split('\n').filter((name) => /^(eth|lo|paws)/.test(name))).toEqual(['eth0', 'lo']);
 });
 
-test('network rules end with the container, and then there is nothing to undo', async () => {
+test('network rules disappear when the container restarts, leaving nothing to undo', async () => {
   const { mend } = await broken({ kind: 'partition', from: ['redis'] });
   await engine.control.restart(ids.victim);
   await answers('peer', 'victim');
   expect(await mend()).toEqual([null]);
 });
 
-test('the network of the host itself is never touched', async () => {
+test('network faults are refused for a container on the host’s network', async () => {
   for (const fault of [
     { kind: 'loss', percent: 1 },
     { kind: 'partition', from: 'all' },
@@ -255,7 +255,7 @@ test('the network of the host itself is never touched', async () => {
   expect(await hasNetem({ ...engine.control, runBeside: () => expect.fail('there') }, ids.onHost, project)).toBe(false);
 });
 
-test('helpers are gone, and what a helper prints and how it ends is told', async () => {
+test('a helper container returns its output and exit code, and is removed afterwards', async () => {
   const argv = ['sh', '-c', 'echo out; echo err >&2; exit 7'];
   const image = 'paws-top/nettools:latest';
   const { exitCode, output } = await engine.control.runBeside(ids.victim, { image, argv, project });
@@ -266,6 +266,6 @@ test('helpers are gone, and what a helper prints and how it ends is told', async
     kind: 'rejected',
   });
   const filters = { label: [`paws-top.helper=${project}`] };
-  // One may be on its way out.
+  // A helper's removal may still be in progress.
   await eventually(async () => expect(await docker.listContainers({ all: true, filters })).toEqual([]), 5_000);
 });

@@ -44,7 +44,7 @@ async function prepared(
   return { ...(await prepareFault(fault, target, ground)), calls };
 }
 
-/** The script that a network fault would run. */
+/** Returns the script that a network fault would run. */
 async function scriptOf(fault: Fault, all = stack): Promise<string> {
   const scripts: string[] = [];
   const runBeside: Control['runBeside'] = async (id, { argv, project }) => {
@@ -63,7 +63,7 @@ test.each([
   ['stop', 'stop patroni1', 'start'],
   ['restart', 'restart patroni1', 'start'],
   ['pause', 'pause patroni1', 'unpause'],
-] as const)('%s: prepared without touching anything, then done', async (kind, call, op) => {
+] as const)('%s changes nothing when prepared, and calls the engine when injected', async (kind, call, op) => {
   const { undo, inject, calls } = await prepared({ kind });
   expect(undo).toEqual([{ op, container: 'patroni1', name: 'patroni1' }]);
   expect(calls).toEqual([]);
@@ -71,7 +71,7 @@ test.each([
   expect(calls).toEqual([call]);
 });
 
-test('isolation keeps every place before it leaves it', async () => {
+test('isolate saves the settings of every network before disconnecting', async () => {
   const networks = ['front', 'back'].map((network) => ({
     network,
     ipv4: '10.0.0.2',
@@ -85,7 +85,7 @@ test('isolation keeps every place before it leaves it', async () => {
   expect(calls).toEqual(['disconnect patroni1 front', 'disconnect patroni1 back']);
 });
 
-test('a partition cuts from the members, by every address they have, and from nobody else', async () => {
+test('a partition blocks every address of the other members, and no other container', async () => {
   const script = await scriptOf({ kind: 'partition', from: 'all' });
   const dropped = [...script.matchAll(/-([sd]) (\S+) -j DROP/g)].map(([, side, address]) => `${side} ${address}`);
   expect(dropped.toSorted()).toEqual(
@@ -101,7 +101,7 @@ test.each([
   [{ kind: 'rate', kbit: 100_000 }, 'tbf rate 100000kbit burst 250000 '],
   [{ kind: 'delay', ms: 100, jitterMs: 0 }, 'netem delay 100ms limit'],
   [{ kind: 'delay', ms: 100, jitterMs: 20 }, 'netem delay 100ms 20ms limit'],
-] as const)('%o is in the script', async (fault, words) => {
+] as const)('the parameters of %o appear in the script', async (fault, words) => {
   expect(await scriptOf(fault)).toContain(words);
 });
 
@@ -113,7 +113,7 @@ test.each([
   await expect(prepared(fault)).rejects.toMatchObject({ kind: 'usage' });
 });
 
-test('what cannot be broken now is said beforehand', async () => {
+test('a fault that is impossible now is rejected during preparation', async () => {
   const stopped = stack.map((one) => (one.container.id === 'patroni1' ? details('patroni1', 'exited') : one));
   await expect(prepared({ kind: 'kill' }, { all: stopped })).rejects.toThrow('patroni1 does not run (exited)');
   await expect(prepared({ kind: 'kill' }, { all: [] })).rejects.toThrow('patroni1 does not run (missing)');
@@ -127,7 +127,7 @@ test('what cannot be broken now is said beforehand', async () => {
   await expect(prepared({ kind: 'isolate' })).rejects.toThrow('patroni1 has no network that it could be taken off');
 });
 
-test('what the helper could not do is said in its last words', async () => {
+test('a helper failure is reported with its last line of output', async () => {
   const failing = async (output: string) => {
     const { inject } = await prepared(
       { kind: 'rate', kbit: 100 },
@@ -142,7 +142,7 @@ test('what the helper could not do is said in its last words', async () => {
   await expect(failing('Error: Specified qdisc kind is unknown.\n')).rejects.toMatchObject({ kind: 'precondition' });
 });
 
-test('a crash is tried as the user of the container, then as root', async () => {
+test('a crash is attempted as the container’s user, then as root', async () => {
   const users: string[] = [];
   const command: Control['command'] = async (_, __, options) => {
     users.push(options?.user === '0' ? 'root' : 'own');
@@ -155,14 +155,14 @@ test('a crash is tried as the user of the container, then as root', async () => 
   expect(users).toEqual(['own', 'root']);
 });
 
-test('a crash whose time nobody tells happened when it was asked for', async () => {
+test('a crash without a usable timestamp is dated to the time of the request', async () => {
   const command: Control['command'] = async () => ({ exitCode: 0, output: 'at 1795458470.%N\n' });
   const before = Date.now();
   const { inject } = await prepared({ kind: 'crash' }, { parts: { command } });
   expect((await inject()).at).toBeGreaterThanOrEqual(before);
 });
 
-test('leadership is changed by those who know the system, and what they undo is known before', async () => {
+test('leadership changes are delegated to each system, and their undo steps are known in advance', async () => {
   const told: string[] = [];
   const undo = { op: 'redis-settle', name: 'priorities', priorities: [] } as const;
   const requests = {

@@ -20,10 +20,10 @@ import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
 import { within } from '../../helpers/within.ts';
 import type { Doom } from '../doomed.ts';
 
-// Most of the time they wait: for their turn, too, and beside other tests.
+// These tests mostly wait, including for their turn and alongside other tests.
 vi.setConfig({ maxConcurrency: 40, testTimeout: 240_000 });
 
-/** Of this file alone: its containers, its network, its state directory. What an earlier run has left is removed by the name. */
+/** Names this file's containers, network and state directory. Leftovers of an earlier run are removed by this name. */
 const name = 'paws-doomed';
 const state = mkdtempSync(join(tmpdir(), 'paws-top-doomed-'));
 const env = { ...process.env, XDG_STATE_HOME: state };
@@ -33,7 +33,7 @@ let engine: Engine;
 let addresses = 10;
 
 beforeAll(async () => {
-  // Nobody may have started the engine yet.
+  // The engine may not be running yet.
   await ensureImages();
   engine = await connectEngine({ host: null, env });
   await ensureNettools({ engine, env, project: name, onStep: () => {} });
@@ -54,7 +54,7 @@ async function removeAll(): Promise<void> {
   const label = [name];
   const old = await docker.listContainers({ all: true, filters: { label } });
   await Promise.all(old.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
-  // Who has just been removed may still be on it for a moment.
+  // A container that was just removed may stay attached for a moment.
   for (const { Id } of await docker.listNetworks({ filters: { label } })) {
     await eventually(async () => {
       await docker.getNetwork(Id).remove();
@@ -63,7 +63,7 @@ async function removeAll(): Promise<void> {
   }
 }
 
-/** Something that calls itself postgres, and takes its container along; nobody here has a stack to lose. */
+/** A stand-in process named postgres, whose death also ends its container. No real stack is at risk. */
 const script = 'cp /bin/sleep /tmp/postgres && /tmp/postgres 1000; sleep 1; exit 1';
 
 async function container(what: string, stopS = 1): Promise<string> {
@@ -90,7 +90,7 @@ async function look(id: string): Promise<Look> {
   return { state: (await engine.inspect(id))?.container.state, networks: await engine.control.networksOf(id) };
 }
 
-/** Starting is what takes the machine's time; waiting does not. */
+/** Limits concurrent starts, which are CPU-heavy. Waiting is not. */
 const atOnce = 2;
 const queue: (() => void)[] = [];
 let busy = 0;
@@ -105,9 +105,9 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
   });
 }
 
-/** Breaks a container of its own in a process of its own; resolves once that process is dead or measures. */
+/** Injects a fault into a new container from a child process. Resolves once that process has died or is measuring. */
 async function doom(called: string, fault: Fault, dies: Doom['dies'], deadlineMs = 120_000) {
-  const what = `${called}-${addresses}`; // so that a second try has its own
+  const what = `${called}-${addresses}`; // unique, so that a retry gets a new container
   const id = await container(what, dies === 'asking' ? 5 : 1);
   const before = await look(id);
   const project = `doomed-${what}`;
@@ -137,7 +137,7 @@ async function doom(called: string, fault: Fault, dies: Doom['dies'], deadlineMs
   return { id, before, project, child, exited, deadMan, entry, undone };
 }
 
-/** Its parent may not be able to notice. */
+/** Waits for a process to exit. Polls, because its parent may be unable to reap it. */
 const gone = (pid: number) => eventually(async () => ((await ownerOf(pid)) === null ? true : null), 10_000);
 
 const faults: readonly Fault[] = [
@@ -152,18 +152,18 @@ const faults: readonly Fault[] = [
   { kind: 'rate', kbit: 100 },
 ];
 const moments = ['before', 'after', 'measuring'] as const;
-/** While the engine still goes on with it. */
+/** Faults that are slow enough for the owner to die while the engine is still applying them. */
 const asked = faults.filter(({ kind }) => kind === 'stop' || kind === 'partition');
 const all = [
   ...moments.flatMap((dies) => faults.map((fault) => ({ dies, fault, kind: fault.kind }))),
   ...asked.map((fault) => ({ dies: 'asking' as const, fault, kind: fault.kind })),
 ];
-/** Each fault and each moment, else every one with every other. */
+/** Covers each fault and each moment once. In thorough mode, covers every combination. */
 const cases = (
   inject('thorough') ? all : faults.map((fault, at) => ({ dies: moments[at % 3] ?? 'after', fault, kind: fault.kind }))
 ).toSorted((a, b) => longestFirst(a) - longestFirst(b));
 
-/** Where there turns out to be nothing to start, that is waited for. */
+/** Runs the slow cases first: if there is nothing to start, healing waits in case the fault is still pending. */
 function longestFirst({ dies, kind }: { dies: Doom['dies']; kind: Fault['kind'] }): number {
   if (kind === 'restart') return 0;
   return dies === 'before' && (kind === 'kill' || kind === 'stop' || kind === 'crash') ? 1 : 2;
@@ -171,7 +171,7 @@ function longestFirst({ dies, kind }: { dies: Doom['dies']; kind: Fault['kind'] 
 
 const network: ReadonlySet<Fault['kind']> = new Set(['partition', 'loss', 'rate'] as const);
 
-/** What the dead-man tells of each; a restart mends itself. */
+/** The watchdog's expected log message for each fault. A restart needs no undo. */
 const sentences: Partial<Record<Fault['kind'], RegExp>> = {
   kill: / started$/,
   stop: / started$/,
@@ -184,7 +184,7 @@ const sentences: Partial<Record<Fault['kind'], RegExp>> = {
 };
 
 test.concurrent.each(cases)(
-  'kill -9 $dies $kind: undone without help, and nothing is left',
+  'after kill -9 at moment $dies of $kind, the watchdog undoes the fault and leaves nothing behind',
   async ({ dies, fault, kind }) => {
     const { id, before, project, child, exited, deadMan, entry, undone } = await inTurn(() =>
       doom(`${kind}-${dies}`, fault, dies),
@@ -195,7 +195,7 @@ test.concurrent.each(cases)(
     }
     if (entry === undefined) throw new Error('nothing was in the journal');
     const ms = await undone(60_000);
-    // Whoever died in the middle may have asked for something that is still to come.
+    // If the owner died during the injection, healing has to wait for a pending fault.
     if (dies === 'after' || dies === 'measuring') if (kind !== 'restart') within(ms, 15_000);
     expect(Date.now()).toBeLessThan(entry.deadlineAt);
     expect(await look(id)).toEqual(before);
@@ -203,7 +203,7 @@ test.concurrent.each(cases)(
     await gone(deadMan);
     const told = (await takeHealed(env, project)).map(({ text }) => text);
     const sentence = sentences[kind];
-    // Whether the helper was on its way already is for chance to say; that nothing is left was looked at.
+    // Whether the helper had already started is a race. The checks above confirm that nothing is left.
     const byChance = dies === 'asking' && network.has(kind) && told.length === 0;
     if (dies === 'before' || sentence === undefined || byChance) expect(told).toEqual([]);
     else expect(told).toEqual([expect.stringMatching(sentence)]);
@@ -211,12 +211,12 @@ test.concurrent.each(cases)(
     const label = [`${helperLabel}=${project}`];
     await eventually(
       async () => ((await docker.listContainers({ all: true, filters: { label } })).length === 0 ? true : null),
-      5_000, // one may be on its way out
+      5_000, // a helper's removal may still be in progress
     );
   },
 );
 
-test.concurrent('where two heal what the dead-man is about to heal, it is undone once', async () => {
+test.concurrent('a fault is undone only once when two heal commands race with the watchdog', async () => {
   const { id, before, project, child, exited, deadMan } = await inTurn(() =>
     doom('thrice', { kind: 'pause' }, 'measuring'),
   );
@@ -245,7 +245,7 @@ async function healed(project: string): Promise<readonly string[]> {
   return out;
 }
 
-test.concurrent('an owner that hangs is waited for until the deadline, then its fault is undone', async () => {
+test.concurrent('the fault of a hanging owner is undone at its deadline', async () => {
   const { id, child, deadMan, entry, undone } = await inTurn(() => doom('hung', { kind: 'pause' }, 'measuring', 6_000));
   child.kill('SIGSTOP');
   if (entry === undefined) throw new Error('nothing was in the journal');
@@ -256,13 +256,13 @@ test.concurrent('an owner that hangs is waited for until the deadline, then its 
   await gone(deadMan);
 });
 
-test.concurrent('while its owner lives the dead-man waits, in a session of its own and for next to no processor time', async () => {
+test.concurrent('while its owner is alive, the watchdog idles in its own session with almost no CPU use', async () => {
   const { project, child, deadMan } = await inTurn(() => doom('idle', { kind: 'pause' }, 'measuring'));
   expect(processOf(deadMan).session).toBe(deadMan);
   const cpuMs = await eventually(async () => {
     const before = processOf(deadMan).cpuMs;
     await new Promise((resolve) => setTimeout(resolve, 300));
-    return processOf(deadMan).cpuMs === before ? before : null; // it has loaded what it needs
+    return processOf(deadMan).cpuMs === before ? before : null; // idle, so it has finished loading
   }, 20_000);
   await new Promise((resolve) => setTimeout(resolve, 4_000));
   expect(processOf(deadMan).cpuMs - cpuMs).toBeLessThan(100);
@@ -271,7 +271,7 @@ test.concurrent('while its owner lives the dead-man waits, in a session of its o
   await gone(deadMan);
 });
 
-/** proc_pid_stat(5): 6 is the session, 14 and 15 are the ticks used, of which there are a hundred a second. */
+/** proc_pid_stat(5): field 6 is the session; 14 and 15 are the CPU ticks used, at 100 per second. */
 function processOf(pid: number): { session: number; cpuMs: number } {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat

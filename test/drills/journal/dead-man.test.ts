@@ -16,17 +16,17 @@ const start = (script: string) =>
 test.each([
   ['ends at once', 'process.exit(3)', 'the dead-man did not start: exit 3'],
   ['says why', 'console.error("no room"); process.exit(1)', 'the dead-man did not start: no room'],
-])('a dead-man that %s has not started', async (_, script, message) => {
+])('a watchdog that %s fails to start', async (_, script, message) => {
   await expect(start(script)).rejects.toMatchObject({ kind: 'internal', message });
 });
 
-test('a dead-man whose program is missing has not started', async () => {
+test('a watchdog whose program is missing fails to start', async () => {
   await expect(startDeadMan({ order, argv: ['/no/such/program'], env: process.env })).rejects.toThrow(
     'the dead-man did not start: spawn /no/such/program ENOENT',
   );
 });
 
-test('a dead-man that says so has started, and is handed its order', async () => {
+test('a watchdog that prints ready has started, and receives its arguments', async () => {
   const file = join(stateDir(ownState(), 'shop').replace(/\/paws-top\/shop$/, ''), 'told');
   const script = `console.log('ready'); require('fs').writeFileSync(${JSON.stringify(file)}, process.argv.at(-1))`;
   const { pid } = await start(script);
@@ -34,7 +34,7 @@ test('a dead-man that says so has started, and is handed its order', async () =>
   await expect.poll(() => existsSync(file)).toBe(true);
 });
 
-/** The waiting itself, in this process. */
+/** Runs the watchdog's main loop in this process. */
 function standBy(env: NodeJS.ProcessEnv, { owner = nobody, failures = 0 } = {}) {
   const said = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => said.mockRestore());
@@ -63,13 +63,13 @@ function standBy(env: NodeJS.ProcessEnv, { owner = nobody, failures = 0 } = {}) 
   return { ended, mended, looks: () => looks };
 }
 
-test('with a dead owner and nothing in the journal there is nothing to stay for', async () => {
+test('the watchdog exits if its owner is dead and the journal is empty', async () => {
   const { ended, mended } = standBy(ownState());
   await ended;
   expect(mended).toEqual([]);
 });
 
-test('while its owner lives the dead-man leaves its entries alone, and ends when they are gone', async () => {
+test('the watchdog leaves a live owner’s entries alone, and exits when they are gone', async () => {
   const env = ownState();
   const owner = await thisProcess();
   const journal = openJournal({ env, project: 'shop' });
@@ -81,7 +81,7 @@ test('while its owner lives the dead-man leaves its entries alone, and ends when
   expect(mended).toEqual([]);
 });
 
-test('at the deadline it undoes what its own owner has broken, tries again where the engine is gone, and touches no other', async () => {
+test('at the deadline the watchdog undoes only its owner’s faults, and retries if the engine is unreachable', async () => {
   const env = ownState();
   const owner = await thisProcess();
   const journal = openJournal({ env, project: 'shop' });

@@ -32,7 +32,7 @@ function breakIptables(): () => void {
 test('while iptables fails, heal exits 1 and the fault stays in the journal and in status; a later heal clears it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-undo-'));
   const file = join(folder, 'cut.yaml');
-  // Sentinel3 and etcd never talk to each other, so only the journal knows of this fault.
+  // Sentinel3 and etcd never talk to each other, so this fault is visible only in the journal.
   writeFileSync(
     file,
     'steps:\n  - { break: partition, target: sentinel3, from: [etcd], hold: 100s, expect: { redis: { lost: 0 } } }\n',
@@ -60,7 +60,7 @@ test('while iptables fails, heal exits 1 and the fault stays in the journal and 
   await running.says(/^recovering:/m, 100_000);
   const repair = breakIptables();
   onTestFinished(repair);
-  // The watchdog too, or it would heal as soon as iptables works again.
+  // Kill the watchdog too, or it would heal as soon as iptables works again.
   for (const pid of processes()) process.kill(pid, 'SIGKILL');
   await running.finished;
 

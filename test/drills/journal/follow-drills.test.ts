@@ -22,7 +22,7 @@ beforeEach(() => {
   told = [];
 });
 
-/** Follows from now on. */
+/** Starts following the journal. */
 function follow(): void {
   const project = () => 'shop';
   const following = followDrills({
@@ -36,7 +36,7 @@ function follow(): void {
   onTestFinished(() => following.close());
 }
 
-test('a drill of another process: that it begins, what the engine does not tell, and what came of it', async () => {
+test('another process’s drill emits its start, the faults that the engine does not report, and its result', async () => {
   follow();
   await write({ drill: 'redis-master-partition', ...ledgers, undo: cleaning });
   const undo = [{ op: 'clear-network', container: 'c1', name: 'redis1' }] as const;
@@ -61,7 +61,7 @@ test('a drill of another process: that it begins, what the engine does not tell,
   });
 });
 
-test('what the engine tells of is not told twice, nor a report', async () => {
+test('faults that the engine reports are skipped, and each drill report is emitted once', async () => {
   follow();
   await write({ ...ledgers, undo: cleaning });
   await write({ id: 'k', what: 'kill: redis1', undo: [{ op: 'start', container: 'c1', name: 'redis1' }] });
@@ -76,7 +76,7 @@ test('what the engine tells of is not told twice, nor a report', async () => {
   expect(told[2]).toMatchObject({ level: 'info', text: expect.stringMatching(/was not run: /) });
 });
 
-test('a change by another process is a cause until it is over, one by this process is told by who makes it', async () => {
+test('another process’s action is marked as a cause until it ends, and this process’s actions are skipped', async () => {
   follow();
   const ownedBy = (pid: number) => ({ drill: 'action', undo: [], owner: { pid, startedAt: 'now' } });
   await write({ id: 'a', what: 'change of profile to minimal', ...ownedBy(process.ppid) });
@@ -89,7 +89,7 @@ test('a change by another process is a cause until it is over, one by this proce
   expect(told[1]).not.toHaveProperty('mark');
 });
 
-test('what was there before is not told', async () => {
+test('journal entries from before the start are ignored', async () => {
   await write({ createdAt: Date.now() - 60_000, ...ledgers, undo: cleaning });
   follow();
   await write({ id: 'n', drill: 'cascade', ...{ what: ledgers.what }, undo: cleaning });

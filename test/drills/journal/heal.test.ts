@@ -15,7 +15,7 @@ import { entryWith, ownState } from '../journal-entries.ts';
 const unpause = (name: string): Undo => ({ op: 'unpause', container: `id-${name}`, name });
 const start = (name: string): Undo => ({ op: 'start', container: `id-${name}`, name });
 
-/** A journal with these entries, and what healing it did. */
+/** Creates a journal with these entries, and helpers that record what healing does. */
 async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOptions> = {}) {
   const env = ownState();
   const journal = openJournal({ env, project: 'shop' });
@@ -43,7 +43,7 @@ async function engineAt(address: string): Promise<Engine> {
   return { ...(await fakeEngine([]).connect()), address };
 }
 
-test('every undo of every entry is done and named, the latest entry first, then the journal is empty', async () => {
+test('all undo steps are applied and reported, newest entry first, leaving the journal empty', async () => {
   const { heal, said, left, hosts } = await journalOf([
     entryWith({ id: 'a', createdAt: 1, undo: [start('etcd1'), unpause('etcd1')] }),
     entryWith({ id: 'b', createdAt: 2, undo: [unpause('redis1')] }),
@@ -57,14 +57,14 @@ test('every undo of every entry is done and named, the latest entry first, then 
   expect(hosts).toEqual([null]);
 });
 
-test('where there was nothing to undo nothing is said, and the entry is done', async () => {
+test('an entry with nothing to undo is removed silently', async () => {
   const { heal, said, left } = await journalOf([entryWith({})], { mend: async () => null });
   expect(await heal()).toBe(1);
   expect(said).toEqual([]);
   expect(await left()).toEqual([]);
 });
 
-test('a fault that the dead have only just asked for may still come about, and is waited for', async () => {
+test('healing waits for a fault that a dead process has only just requested', async () => {
   let asked = 0;
   const waits: [string, number][] = [];
   const { heal, said, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')] })], {
@@ -77,7 +77,7 @@ test('a fault that the dead have only just asked for may still come about, and i
   expect(await left()).toEqual([]);
 });
 
-test('who is in a hurry leaves a fault that may still come about to others', async () => {
+test('hurried healing leaves a possibly pending fault in the journal', async () => {
   const { heal, left } = await journalOf([entryWith({ createdAt: 997_000 })], {
     mend: async () => null,
     hurried: true,
@@ -86,7 +86,7 @@ test('who is in a hurry leaves a fault that may still come about to others', asy
   expect(await left()).toEqual(['one']);
 });
 
-test('a living process knows what it has asked for: nothing is waited for', async () => {
+test('healing does not wait for a pending fault if its owner is alive', async () => {
   const owner = await thisProcess();
   const { heal, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
     mend: async () => null,
@@ -95,7 +95,7 @@ test('a living process knows what it has asked for: nothing is waited for', asyn
   expect(await left()).toEqual([]);
 });
 
-test('where the engine gave no answer, what it was asked for is waited for even of a living process', async () => {
+test('after an unanswered engine request, healing waits for the fault even if its owner is alive', async () => {
   let asked = 0;
   const owner = await thisProcess();
   const { heal, said, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
@@ -109,7 +109,7 @@ test('where the engine gave no answer, what it was asked for is waited for even 
 
 const ledger: Undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' };
 
-test('the faults of a drill that runs are undone when a person asks for it, its ledgers are left to it', async () => {
+test('an explicit heal undoes a running drill’s faults but leaves its ledgers', async () => {
   const owner = await thisProcess();
   const deadlineAt = 1_000_001;
   const { heal, said, left, options } = await journalOf([
@@ -123,20 +123,20 @@ test('the faults of a drill that runs are undone when a person asks for it, its 
   expect(await left()).toEqual([]);
 });
 
-test('the ledgers of the dead are removed', async () => {
+test('the ledgers of a dead process are removed', async () => {
   const { heal, left } = await journalOf([entryWith({ deadlineAt: 1_000_001, undo: [ledger] })]);
   expect(await heal()).toBe(1);
   expect(await left()).toEqual([]);
 });
 
-test('who undoes their own is not held up by a file of others that cannot be read', async () => {
+test('undoing selected entries ignores other unreadable files', async () => {
   const { env, options, left } = await journalOf([entryWith({ id: 'a' })]);
   writeFileSync(join(stateDir(env, 'shop'), 'faults', 'x.json'), 'no JSON');
   expect(await healJournals({ ...options, which: ({ id }) => id === 'a' })).toBe(1);
   expect(await left()).toEqual([]);
 });
 
-test('one undo that fails keeps its entry and stops no other; the error tells of all', async () => {
+test('a failed undo keeps its entry without blocking the others, and the error lists all failures', async () => {
   const { heal, said, left } = await journalOf(
     [
       entryWith({ id: 'a', createdAt: 1, what: 'kill of etcd1', undo: [start('etcd1'), unpause('etcd1')] }),
@@ -163,7 +163,7 @@ test('one undo that fails keeps its entry and stops no other; the error tells of
   expect(await left()).toEqual(['a', 'c']);
 });
 
-test('an engine that does not answer is asked once; the entries stay and the error is its own kind', async () => {
+test('an unreachable engine is tried once, its entries stay, and the error kind is no-engine', async () => {
   let asked = 0;
   const { heal, left } = await journalOf([entryWith({ id: 'a' }), entryWith({ id: 'b' })], {
     connect: async () => {
@@ -179,7 +179,7 @@ test('an engine that does not answer is asked once; the entries stay and the err
   expect(await left()).toEqual(['a', 'b']);
 });
 
-test('what a living process has broken is left alone until its deadline; what the dead have is not', async () => {
+test('a live process’s faults are left alone until their deadline, but a dead process’s faults are undone', async () => {
   const owner = await thisProcess();
   const { options, said, left } = await journalOf([
     entryWith({ id: 'dead', undo: [unpause('etcd1')] }),
@@ -193,7 +193,7 @@ test('what a living process has broken is left alone until its deadline; what th
   expect(await left()).toEqual([]);
 });
 
-test('two that heal at once do each undo once', async () => {
+test('two concurrent heals apply each undo only once', async () => {
   const done: string[] = [];
   const { options, left } = await journalOf([entryWith({ id: 'a' }), entryWith({ id: 'b' })], {
     mend: async ({ name }, { id }) => {
@@ -208,7 +208,7 @@ test('two that heal at once do each undo once', async () => {
   expect(await left()).toEqual([]);
 });
 
-test('an entry is undone on the engine that it was made on, whatever the usual search finds now', async () => {
+test('an entry is undone on its original engine, even if auto-detection now finds another', async () => {
   const used: string[] = [];
   const { heal, hosts } = await journalOf([entryWith({ engine: 'tcp://lab:2375' })], {
     mend: async (_, __, { address }) => {
@@ -221,7 +221,7 @@ test('an entry is undone on the engine that it was made on, whatever the usual s
   expect(used).toEqual(['tcp://lab:2375']);
 });
 
-test('an entry that cannot be read is told while the others are undone', async () => {
+test('an unreadable entry is reported while the others are undone', async () => {
   const { env, heal, left } = await journalOf([entryWith({ id: 'a' })]);
   const path = join(stateDir(env, 'shop'), 'faults', 'x.json');
   writeFileSync(path, 'no JSON');
@@ -229,7 +229,7 @@ test('an entry that cannot be read is told while the others are undone', async (
   expect(await left()).toEqual([]);
 });
 
-test('what was healed while nobody watched is told once', async () => {
+test('the watchdog’s undo records are returned only once', async () => {
   const env = ownState();
   expect(await takeHealed(env, 'shop')).toEqual([]);
   const healed = [
@@ -242,7 +242,7 @@ test('what was healed while nobody watched is told once', async () => {
   expect(await takeHealed(env, 'shop')).toEqual([]);
 });
 
-test('what nobody ever reads does not grow without end', async () => {
+test('the watchdog’s undo log has a size limit', async () => {
   const env = ownState();
   const text = 'x'.repeat(8_000);
   for (let at = 0; at < 20; at++) await noteHealed(env, { at, project: 'shop', text });

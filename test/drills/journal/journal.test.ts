@@ -19,7 +19,7 @@ const everyUndo: readonly Undo[] = [
 
 const folderOf = (env: NodeJS.ProcessEnv) => join(stateDir(env, 'shop'), 'faults');
 
-test('an entry comes back as it was written, oldest first, until it is removed', async () => {
+test('entries are listed as written, oldest first, until they are removed', async () => {
   const env = ownState();
   const journal = openJournal({ env, project: 'shop' });
   expect(await journal.list()).toEqual({ entries: [], unreadable: [] });
@@ -33,7 +33,7 @@ test('an entry comes back as it was written, oldest first, until it is removed',
   expect((await journal.list()).entries).toEqual([later]);
 });
 
-test('only its owner can read an entry, and a half written one is none', async () => {
+test('entry files have mode 0600, and partly written files are ignored', async () => {
   const env = ownState();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ id: 'a' }));
@@ -68,7 +68,7 @@ test.each([
     JSON.stringify(entryWith({ id: 'x', project: 'other' })),
     'it tells of another entry, "x" of project "other"',
   ],
-])('%s is told, left alone, and hides no other entry', async (_, text, why) => {
+])('a file with %s is reported and kept, and does not hide other entries', async (_, text, why) => {
   const env = ownState();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ id: 'good' }));
@@ -80,12 +80,12 @@ test.each([
   expect(readdirSync(folderOf(env))).toEqual(['good.json', 'x.json']);
 });
 
-test('an id that would lead out of the folder is refused', async () => {
+test('an id that would escape the directory is rejected', async () => {
   const journal = openJournal({ env: ownState(), project: 'shop' });
   await expect(journal.write(entryWith({ id: '../secrets' }))).rejects.toThrow('is no name for an entry');
 });
 
-test('the look at the start finds any project with an entry, and nothing once they are gone', async () => {
+test('the startup check finds any project with an entry, and nothing once the entries are gone', async () => {
   const env = ownState();
   expect(anythingLeft(env)).toBe(false);
   expect(listAllJournals(env)).toEqual([]);

@@ -21,7 +21,7 @@ function abandon(folder: string): void {
   writeFileSync(join(folder, `${nobody.pid}_${nobody.startedAt}_0`), '');
 }
 
-test('a second taker is told who holds it, and gets it once it is released', async () => {
+test('a second contender gets the holder’s identity, and acquires the lock once it is released', async () => {
   const folder = lockIn(ownState());
   const first = await taken(folder);
   expect(await tryLock(folder)).toEqual({ heldBy: await thisProcess() });
@@ -30,20 +30,20 @@ test('a second taker is told who holds it, and gets it once it is released', asy
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('of two that come at once one has it', async () => {
+test('exactly one of two simultaneous contenders gets the lock', async () => {
   const folder = lockIn(ownState());
   const both = await Promise.all([tryLock(folder), tryLock(folder)]);
   expect(both.filter((lock) => 'release' in lock)).toHaveLength(1);
 });
 
-test('the death of its holder releases it', async () => {
+test('the lock is released when its holder dies', async () => {
   const folder = lockIn(ownState());
   abandon(folder);
   await (await taken(folder)).release();
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('waiting has an end, which names the holder; work that fails releases it', async () => {
+test('waiting times out with an error that names the holder, and failed work releases the lock', async () => {
   const folder = lockIn(ownState());
   const lock = await taken(folder);
   const waiting = withLock(folder, async () => 'done', { waitMs: 60, what: 'healing' });
@@ -54,7 +54,7 @@ test('waiting has an end, which names the holder; work that fails releases it', 
   await (await taken(folder)).release();
 });
 
-test('processes that take over from a dead holder all at once are never in it together', {
+test('processes that race for a dead holder’s lock never hold it at the same time', {
   timeout: 60_000,
 }, async () => {
   const env = ownState();

@@ -5,7 +5,7 @@ import type { Access, Engine } from '../../../source/engine/types.ts';
 import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
 import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore-undo.ts';
 
-test('the ledger of a stack that was removed is given up, not told of for ever', async () => {
+test('the ledger cleanup of a removed stack is abandoned rather than reported forever', async () => {
   const undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' } as const;
   const said = await mender(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Engine);
   expect(said).toBe('ledger of redis given up, since the stack is gone');
@@ -38,21 +38,21 @@ const heal = (undo: Undo, engine: object, access: readonly object[] = []) =>
   );
 
 test.for([syncCount, restore])(
-  '$name is kept while volumes remain, and given up once they are removed',
+  '$name is kept while volumes remain, and abandoned once they are removed',
   async (undo) => {
     await expect(heal(undo, { hasVolumes: async () => true })).rejects.toMatchObject({ kind: 'unreachable' });
     expect(await heal(undo, { hasVolumes: async () => false })).toContain('given up');
   },
 );
 
-test.for([pause, priorities])('$name is kept while its member may be on a silent host', async (undo) => {
+test.for([pause, priorities])('$name is kept while its member may be on an unresponsive host', async (undo) => {
   const hosts = { all: () => Promise.reject(new StackError('no-engine', 'host b does not answer')) };
   const other = { member: { system: 'etcd', name: 'etcd1', container: 'shop-etcd1-1' } };
   await expect(heal(undo, { hosts }, [other])).rejects.toMatchObject({ kind: 'no-engine' });
   expect(await heal(undo, {}, [other])).toBeNull();
 });
 
-test('a pause ends with the container that was stopped', async () => {
+test('a PgBouncer pause needs no undo once its container has stopped', async () => {
   const pooler = { member: { system: 'pgbouncer', name: 'pooler', container: 'shop-pooler-1' }, endpoint: null };
   const inState = (state: string) => ({ list: async () => [{ container: { name: 'shop-pooler-1', state } }] });
   expect(await heal(pause, inState('exited'), [pooler])).toBeNull();

@@ -5,12 +5,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { isAlive, ownerOf, thisProcess } from '../../../source/drills/journal/owner.ts';
 import { nobody } from '../journal-entries.ts';
 
-test('this process is alive, one that never was is not', async () => {
+test('this process is alive, and a nonexistent process is not', async () => {
   expect(await isAlive(await thisProcess())).toBe(true);
   expect(await isAlive(nobody)).toBe(false);
 });
 
-test('a running process is not taken for dead while no more files can be opened', async () => {
+test('a running process is not mistaken for dead when file descriptors run out', async () => {
   const module = new URL('../../../source/drills/journal/owner.ts', import.meta.url);
   const script = `
     const { isAlive } = await import('${module}');
@@ -22,13 +22,13 @@ test('a running process is not taken for dead while no more files can be opened'
   expect(execFileSync('sh', argv, { encoding: 'utf8' })).toBe('EMFILE true');
 });
 
-test('a later process with the same pid is not taken for the earlier', async () => {
+test('a later process with the same pid is not mistaken for the earlier one', async () => {
   const { pid, startedAt } = await thisProcess();
   expect(await isAlive({ pid, startedAt: `${startedAt}0` })).toBe(false);
 });
 
-test('a process is dead once it is killed, also while nobody has noticed', async () => {
-  // The shell becomes the second sleep, which never asks after its child: a zombie stays.
+test('a killed process counts as dead even while it is a zombie', async () => {
+  // The shell execs the second sleep, which never reaps its child, so a zombie remains.
   const parent = spawn('sh', ['-c', 'sleep 100 & echo $!; exec sleep 100'], { stdio: ['ignore', 'pipe', 'ignore'] });
   onTestFinished(() => {
     parent.kill('SIGKILL');
@@ -37,7 +37,7 @@ test('a process is dead once it is killed, also while nobody has noticed', async
   const owner = await ownerOf(Number(line.toString()));
   if (owner === null) throw new Error('the child does not run');
   expect(await isAlive(owner)).toBe(true);
-  // Until then it is a shell, which does ask.
+  // Wait for the exec, because the shell would reap the child.
   await expect.poll(() => readFileSync(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n');
   process.kill(owner.pid, 'SIGKILL');
   await expect.poll(() => isAlive(owner)).toBe(false);

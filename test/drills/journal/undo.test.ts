@@ -12,7 +12,7 @@ const of = <Op extends 'start' | 'end' | 'unpause' | 'clear-network'>(op: Op) =>
   ({ op, container: 'c1', name: 'redis1' }) as const;
 const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [place] } as const;
 
-/** An engine that does what it is asked, except for `parts`. */
+/** Applies an undo step on a fake engine that obeys every request, except as overridden by `parts`. */
 async function undone(undo: Undo, initial: ContainerState | null, parts: Partial<Control> = {}) {
   let state = initial;
   let networks: readonly NetworkSettings[] = [];
@@ -40,21 +40,24 @@ test.each(['created', 'exited', 'dead'] as const)('a container that is %s is sta
   expect(await undone(of('start'), state)).toEqual({ said: 'redis1 started', calls: ['start c1'] });
 });
 
-test.each(['running', 'paused', 'restarting', 'removing', null] as const)('one that is %s is not', async (state) => {
-  expect(await undone(of('start'), state)).toEqual({ said: null, calls: [] });
-});
+test.each(['running', 'paused', 'restarting', 'removing', null] as const)(
+  'a container that is %s is not started',
+  async (state) => {
+    expect(await undone(of('start'), state)).toEqual({ said: null, calls: [] });
+  },
+);
 
-test('only what is paused is unpaused', async () => {
+test('only a paused container is unpaused', async () => {
   expect(await undone(of('unpause'), 'paused')).toEqual({ said: 'redis1 unpaused', calls: ['unpause c1'] });
   expect(await undone(of('unpause'), 'running')).toEqual({ said: null, calls: [] });
 });
 
-test('who stood in for another is ended; that it is gone already is as good', async () => {
+test('a stand-in container is killed, and one that is already gone is not an error', async () => {
   expect(await undone(of('end'), 'running')).toEqual({ said: 'redis1 ended', calls: ['kill c1'] });
   expect(await undone(of('end'), null)).toEqual({ said: null, calls: [] });
 });
 
-test('that another was faster is no failure; an engine that does not answer is one', async () => {
+test('losing a race to another process is not a failure, but an engine timeout is', async () => {
   const fails = (kind: 'not-running' | 'timeout') => async () => {
     throw new StackError(kind, 'it does not');
   };
@@ -76,7 +79,7 @@ test('an undo that the engine accepts but that has no effect fails', async () =>
   expect(results).toMatchObject(Array(4).fill({ status: 'rejected', reason: { kind: 'rejected' } }));
 });
 
-test('off its network it is connected as it was', async () => {
+test('a disconnected container is reconnected with its original settings', async () => {
   expect(await undone(connect, 'running')).toEqual({
     said: 'redis1 back on network paws with 172.28.3.1',
     calls: [`connect c1 ${JSON.stringify(place)}`],
@@ -86,18 +89,18 @@ test('off its network it is connected as it was', async () => {
 test.each([
   ['address', { ipv4: null }],
   ['names', { aliases: [] }],
-] as const)('with another %s it is connected anew', async (_, wrong) => {
+] as const)('a container with the wrong %s is reconnected', async (_, wrong) => {
   const { said, calls } = await undone(connect, 'running', { networksOf: async () => [{ ...place, ...wrong }] });
   expect(said).toBe('redis1 back on network paws with 172.28.3.1');
   expect(calls).toEqual(['disconnect c1 paws', `connect c1 ${JSON.stringify(place)}`]);
 });
 
-test('on its network as it was, and with a name that the engine added, it is left alone', async () => {
+test('a correctly connected container is left alone, even if the engine added an alias', async () => {
   const networksOf = async () => [{ ...place, aliases: ['redis1', 'added'] }];
   expect(await undone(connect, 'running', { networksOf })).toEqual({ said: null, calls: [] });
 });
 
-test('a network that is gone keeps nothing else from being undone', async () => {
+test('a removed network does not make the undo fail', async () => {
   const connectFails: Control['connect'] = async () => {
     throw new StackError('rejected', 'no such thing', { cause: Object.assign(new Error('404'), { statusCode: 404 }) });
   };
@@ -106,7 +109,7 @@ test('a network that is gone keeps nothing else from being undone', async () => 
   );
 });
 
-test('network rules are cleared where there is a namespace, and told when there were any', async () => {
+test('network rules are cleared only if the namespace exists, and reported only if there were any', async () => {
   const clears = (output: string) => ({ runBeside: async () => ({ exitCode: 0, output }) });
   expect((await undone(of('clear-network'), 'running', clears('cleared\n'))).said).toBe(
     'redis1: network rules removed',
@@ -118,7 +121,7 @@ test('network rules are cleared where there is a namespace, and told when there 
   await expect(undone(of('clear-network'), 'running', fails)).rejects.toThrow('no permission');
 });
 
-test('Redis and the ledgers are put right by those who know them', async () => {
+test('Redis and ledger undo steps are delegated to their handlers', async () => {
   const settle = { op: 'redis-settle', name: 'redis priorities', priorities: [] } as const;
   expect((await undone(settle, null)).said).toBe('settled');
   expect((await undone({ op: 'clean-ledger', name: 'rows', system: 'redis', run: 'r1' }, null)).said).toBe(null);

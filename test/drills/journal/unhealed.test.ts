@@ -5,7 +5,7 @@ import { readUnhealed } from '../../../source/drills/journal/unhealed.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { nobody, ownState } from '../journal-entries.ts';
 
-test('faults count as unhealed on their own engine once their owner is dead, late or has failed', async () => {
+test('a fault counts as unhealed on its own engine once its owner has died, missed the deadline or failed to undo it', async () => {
   const env = ownState();
   const journal = openJournal({ env, project: 'shop' });
   const base: Omit<JournalEntry, 'id' | 'what'> = {

@@ -31,10 +31,10 @@ beforeEach(() => {
   now = 1_000;
 });
 
-describe('who did that to a container', () => {
+describe('a container event', () => {
   const drill = 'drill patroni-leader-pause';
 
-  test('is the drill that has noted how to mend it', async () => {
+  test('is attributed to the drill that journaled an undo step for the container', async () => {
     await write({ createdAt: 1_000 });
     const whoDid = ask();
     expect(whoDid(container('pause'), 1_005)).toBe(drill);
@@ -42,7 +42,7 @@ describe('who did that to a container', () => {
     expect(whoDid(container('health_status: healthy'), 1_005)).toBeNull();
   });
 
-  test('is nobody we know where nothing was noted, or only later, or of another project', async () => {
+  test('is not attributed if there is no entry, only a later one, or one of another project', async () => {
     expect(ask()(container('die'), 1_000)).toBeNull();
     await write({ createdAt: 9_000 });
     expect(ask()(container('die'), 1_000)).toBeNull();
@@ -50,7 +50,7 @@ describe('who did that to a container', () => {
     expect(createWhoDid(openFaultLog(env, () => ''))(container('die'), 9_500)).toBeNull();
   });
 
-  test('is the drill that mended it too, although its entry may be gone by then; and once', async () => {
+  test('caused by an undo is attributed to the drill once, even after its entry is gone', async () => {
     await write({ createdAt: 1_000 });
     const whoDid = ask();
     expect(whoDid(container('pause'), 1_005)).toBe(drill);
@@ -61,7 +61,7 @@ describe('who did that to a container', () => {
     expect(whoDid(container('unpause'), 22_000)).toBeNull();
   });
 
-  test('is forgotten a minute after it was mended', async () => {
+  test('can no longer be attributed a minute after the undo', async () => {
     await write({ createdAt: 1_000 });
     const log = openFaultLog(
       env,
@@ -76,7 +76,7 @@ describe('who did that to a container', () => {
     expect(log.look()).toEqual([]);
   });
 
-  test('is a change of profile as long as that goes on, to any container', async () => {
+  test('is attributed to a profile change in progress, for any container', async () => {
     await write({ ...changing, owner: await thisProcess() });
     const whoDid = ask();
     expect(whoDid(container('die', 'any'), 1_500)).toBe('action change of profile to minimal');
@@ -85,7 +85,7 @@ describe('who did that to a container', () => {
     expect(whoDid(container('start', 'any'), 6_000)).toBeNull();
   });
 
-  test('is no change of profile that was killed, though its entry is still there', async () => {
+  test('is not attributed to a profile change that was killed, even if its entry remains', async () => {
     const child = spawn('sleep', ['60']);
     await once(child, 'spawn');
     await write({ ...changing, owner: { pid: child.pid ?? 0, startedAt: 'then' } });
@@ -98,7 +98,7 @@ describe('who did that to a container', () => {
   });
 });
 
-test('who asked a system for something is whoever is at it', async () => {
+test('a request to a system is attributed to the drill that is active at that time', async () => {
   const whoDid = ask();
   expect(whoDid(null, 1_000)).toBeNull();
   await write({ drill: 'patroni-switchover', undo: [{ op: 'clean-ledger', name: 'l', system: 'patroni', run: 'r' }] });
@@ -109,7 +109,7 @@ test('who asked a system for something is whoever is at it', async () => {
   expect(whoDid(null, 20_000)).toBeNull();
 });
 
-test('a journal that cannot be understood, or read, tells of nobody', async () => {
+test('an invalid or unreadable journal attributes nothing', async () => {
   const folder = join(stateDir(env, 'shop'), 'faults');
   mkdirSync(join(folder, 'odd.json'), { recursive: true });
   expect(ask()(container('die'), 1_500)).toBeNull();

@@ -3,7 +3,7 @@ import { compare } from '../../../source/drills/report/compare.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { cascade, inconclusive, notRun, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
-/** Runs of one drill that took so long, oldest first. */
+/** Returns runs of one drill with these recovery times, oldest first. */
 const took = (...times: number[]): DrillReport[] =>
   times.map((ms) => ({
     ...patroniLeaderKill,
@@ -15,7 +15,7 @@ const took = (...times: number[]): DrillReport[] =>
   }));
 const writable = (...times: number[]) => compare(took(...times)).find(({ figure }) => figure === 'writableMs');
 
-test('a run that differs by more than the runs among themselves is faster or slower, and by how much', () => {
+test('a difference larger than the variation between runs is reported as faster or slower, with its size', () => {
   expect(writable(25_000, 25_400, 26_100, 25_300, 22_250)).toMatchObject({
     beforeMs: 25_350,
     change: 'faster',
@@ -24,12 +24,12 @@ test('a run that differs by more than the runs among themselves is faster or slo
   expect(writable(2_000, 2_100, 1_950, 2_900)?.words).toBe('slower by 900 ms (45 %)');
 });
 
-test('a difference within the noise is none', () => {
+test('a difference within the noise is reported as about the same', () => {
   expect(writable(19_000, 22_500, 20_600, 24_000, 18_500)).toMatchObject({ change: 'same', words: 'about the same' });
   expect(writable(800, 800, 800, 1_000)?.words).toBe('about the same');
 });
 
-test('one earlier run says little, so only a large difference counts', () => {
+test('with only one earlier run, only a large difference counts', () => {
   expect(writable(20_000, 21_900)?.change).toBe('same');
   expect(writable(20_000, 22_100)?.change).toBe('slower');
 });
@@ -41,7 +41,7 @@ test('a first run has nothing to compare with', () => {
   ]);
 });
 
-test('runs without the figure are passed over, and nothing is said of what was not measured now', () => {
+test('earlier runs without a metric are skipped, and a metric missing from the newest run is not compared', () => {
   const [old, now] = took(20_000, 26_000);
   const between = { ...notRun, drill: patroniLeaderKill.drill };
   expect(compare([old, between, now].filter((one) => one !== undefined))[0]).toMatchObject({
@@ -52,7 +52,7 @@ test('runs without the figure are passed over, and nothing is said of what was n
   expect(compare([])).toEqual([]);
 });
 
-test('each system is compared with itself', () => {
+test('each system is compared separately', () => {
   expect(new Set(compare([cascade, cascade]).map(({ system }) => system))).toEqual(
     new Set(['patroni', 'redis', 'etcd']),
   );

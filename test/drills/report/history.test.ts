@@ -16,14 +16,14 @@ beforeEach(async () => {
 const keep = (report: DrillReport) => keepReport(env, 'paws', report);
 const read = (drill = 'patroni-leader-kill') => readHistory(env, 'paws', drill);
 
-test('what was kept is read back, oldest first, whatever the order of keeping', async () => {
+test('saved reports are read back oldest first, regardless of the order they were saved in', async () => {
   for (const report of [...runs].reverse()) await keep(report);
   await keep(cascade);
   expect(await read()).toEqual({ reports: runs, notes: [] });
   expect((await read('cascade')).reports).toEqual([cascade]);
 });
 
-test('stacks of one name on two engines have their own histories, after the reports of version 0.1.0', async () => {
+test('same-named stacks on two engines have separate histories, which both include the reports of version 0.1.0', async () => {
   const [legacy, onA, onB] = runs as [DrillReport, DrillReport, DrillReport];
   const name = `${legacy.startedAt.replaceAll(':', '-')}.json`;
   await writePrivately(join(stateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
@@ -41,13 +41,13 @@ test('a drill that was never run has no history', async () => {
   expect(await read()).toEqual({ reports: [], notes: [] });
 });
 
-test('only the owner reads a report', async () => {
+test('only the owner can read a report file', async () => {
   const path = await keep(patroniLeaderKill);
   expect(path).toContain(join(stackDir(env, 'paws'), 'drills', 'patroni-leader-kill', '2026-02-11T09-14-02.117Z.json'));
   expect((await stat(path)).mode & 0o777).toBe(0o600);
 });
 
-test('the newest two hundred are kept', async () => {
+test('only the newest 200 reports are kept', async () => {
   const path = await keep(patroniLeaderKill);
   const folder = dirname(path);
   await Promise.all(
@@ -67,7 +67,7 @@ test('the newest two hundred are kept', async () => {
   expect(await readdir(folder)).toHaveLength(200);
 });
 
-test('a damaged or foreign file is left out with a note', async () => {
+test('a damaged or unrelated file is skipped with a note', async () => {
   const folder = dirname(await keep(patroniLeaderKill));
   await writeFile(join(folder, 'a.json'), '{"schema":1,');
   await writeFile(join(folder, 'b.json'), '{"schema":2}');
@@ -82,13 +82,16 @@ test('a damaged or foreign file is left out with a note', async () => {
   ]);
 });
 
-test.each(['../../escape', '..', 'my chain / two'])('a drill of the name %s stays inside its folder', async (drill) => {
-  const path = await keep({ ...patroniLeaderKill, drill });
-  expect(dirname(dirname(path))).toBe(join(stackDir(env, 'paws'), 'drills'));
-  expect((await read(drill)).reports).toHaveLength(1);
-});
+test.each(['../../escape', '..', 'my chain / two'])(
+  'the reports of a drill named %s stay inside the report directory',
+  async (drill) => {
+    const path = await keep({ ...patroniLeaderKill, drill });
+    expect(dirname(dirname(path))).toBe(join(stackDir(env, 'paws'), 'drills'));
+    expect((await read(drill)).reports).toHaveLength(1);
+  },
+);
 
-test('of all drills, those that ended since a moment, oldest first', async () => {
+test('the reports of all drills that ended since a given time are read oldest first', async () => {
   for (const report of [...runs, cascade]) await keep(report);
   const ends = [...runs, cascade].map(({ endedAt }) => endedAt).toSorted();
   const since = Date.parse(ends[1] ?? '');

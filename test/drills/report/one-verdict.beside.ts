@@ -42,7 +42,7 @@ const leader = async (): Promise<string> => {
   return patroni?.leader ?? '';
 };
 
-test('a drill that fails its `expect` has failed in every output', async () => {
+test('a drill that violates its `expect` is shown as failed in every output', async () => {
   await leader();
   writeFileSync(
     join(folder, 'strict.yaml'),
@@ -79,7 +79,7 @@ test('a killed leader stays down during a failover that is slower than predicted
     async () => (await stack.compose('ps', '--services', '--status', 'exited')).includes(old) || null,
     60_000,
   );
-  // The only candidate is frozen until well after the end of the prediction, 25 s.
+  // Pause the only failover candidate until well past the predicted maximum of 25 s.
   await stack.compose('pause', replica);
   await sleep(29_000);
   await stack.compose('unpause', replica);

@@ -17,8 +17,8 @@ import { inconclusive, patroniLeaderKill } from '../../helpers/drill-reports.ts'
 
 const options = { color: false, ascii: false, width: 200 };
 
-describe('a limit of a drill file', () => {
-  test('fails the test case of its own system', () => {
+describe('a drill file’s limit', () => {
+  test('fails the JUnit test case of its own system', () => {
     const report = withLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
     expect(report).toMatchObject({ verdict: 'failed', systems: [{ failures: [expect.any(String)] }] });
     expect(junit([report])).toMatch(/<testcase name="patroni".*\n *<failure/);
@@ -37,7 +37,7 @@ describe('a limit of a drill file', () => {
     expect(samples.filter(([, count]) => count !== 0)).toEqual([[{ result: 'failed' }, 1]]);
   });
 
-  test('does not fail an inconclusive drill for what could not be measured', () => {
+  test('does not fail an inconclusive drill for missing measurements', () => {
     const limits = { patroni: { lost: 0 }, redis: { lost: 0 }, etcd: { lost: 0 } };
     expect(withLimits(inconclusive, limits).verdict).toBe('inconclusive');
   });
@@ -67,19 +67,22 @@ describe('a drill file', () => {
   }
   const everywhere = (verdict: string) => ({ terminal: verdict, json: verdict, html: verdict });
 
-  test.each([[[patroniLeaderKill]], [[]]])('whose `until` times out has failed in every output (%#)', async (runs) => {
-    const outputs = await outputsOf({ runs, broken: ['ok did not come about within 1 s'] });
-    expect(outputs).toEqual({ code: 1, junit: 'failure', ...everywhere('failed') });
-  });
+  test.each([[[patroniLeaderKill]], [[]]])(
+    'whose `until` times out is shown as failed in every output (%#)',
+    async (runs) => {
+      const outputs = await outputsOf({ runs, broken: ['ok did not come about within 1 s'] });
+      expect(outputs).toEqual({ code: 1, junit: 'failure', ...everywhere('failed') });
+    },
+  );
 
-  test('that is interrupted between two steps has passed in none', async () => {
+  test('that is interrupted between two steps is shown as inconclusive in every output', async () => {
     const outputs = await outputsOf({ stopped: true, unfinished: true });
     expect(outputs).toEqual({ code: 130, junit: 'error', ...everywhere('inconclusive') });
   });
 });
 
-describe('the load of the host', () => {
-  /** 30 s of samples, of which the first `busyS` seconds have 6 tasks per core and full pressure. */
+describe('host load', () => {
+  /** Returns 30 s of samples, in which the first `busyS` seconds have 6 tasks per core and full CPU pressure. */
   const samples = (busyS: number, hasPressure = true): readonly LoadSample[] =>
     Array.from({ length: 60 }, (_, index) => ({
       at: index * 500,
@@ -87,7 +90,7 @@ describe('the load of the host', () => {
       stalledMs: hasPressure ? Math.min(index * 500, busyS * 1_000) : null,
     }));
 
-  test('is an overload when it lasts, not when it is a burst', () => {
+  test('is an overload if it is sustained, but not if it is a short burst', () => {
     expect(hostLoadOf(samples(2), 30)).toMatchObject({ overloaded: false, cpuPressurePercent: 40 });
     expect(hostLoadOf(samples(6), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: 100 });
     expect(hostLoadOf(samples(6, false), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: null });
@@ -102,7 +105,7 @@ describe('the load of the host', () => {
     expect(load.stop().eventLoopDelayMs).toBeGreaterThanOrEqual(500);
   });
 
-  test.each([true, false])('is noted in every form of the report if it was an overload: %s', (overloaded) => {
+  test.each([true, false])('is noted in every report format only if it was an overload: %s', (overloaded) => {
     const report = { ...patroniLeaderKill, hostLoad: hostLoadOf(samples(overloaded ? 6 : 0), 30) };
     const screen = JSON.stringify(verdictLines(report, 200));
     for (const text of [drillText(report, options), html([report]), junit([report]), screen])

@@ -41,7 +41,7 @@ const pages = {
 };
 
 test.each(Object.entries(pages))(
-  'the page of %s asks for nothing but itself and complains of nothing',
+  'the page for %s makes no external requests and logs no errors',
   async (_, reports) => {
     const { url, page } = await open(reports);
     for (const { why } of reports) expect(await page.evaluate<string>(text)).toContain(why);
@@ -50,7 +50,7 @@ test.each(Object.entries(pages))(
   },
 );
 
-test('the page says what was measured beside what was predicted, and draws it', async () => {
+test('the page shows and charts the measurements next to the prediction', async () => {
   const { page } = await open([redisFailover]);
   const said = await page.evaluate<string>(text);
   for (const part of [
@@ -87,7 +87,7 @@ test.each([1280, 600, 360])('nothing is cut off at %i pixels', async (width) => 
   expect(outside).toEqual([]);
 });
 
-test('the page is dark where the reader has it so', async () => {
+test('the page follows the reader’s dark mode preference', async () => {
   const { page } = await open([patroniLeaderKill]);
   const background = 'getComputedStyle(document.body).backgroundColor';
   const light = await page.evaluate<string>(background);
@@ -96,7 +96,7 @@ test('the page is dark where the reader has it so', async () => {
   expect(await page.evaluate(background)).toBe('rgb(20, 23, 26)');
 });
 
-test('text from outside is text, not markup', async () => {
+test('untrusted text is escaped, not rendered as markup', async () => {
   const hostile = '<img src="http://example.org/x.png"><script>document.title = "taken"</script>';
   const { url, page } = await open([
     {

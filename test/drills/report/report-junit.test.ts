@@ -15,11 +15,11 @@ const nothingWrong = { valid: true, errors: [] };
 const { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed, runs } = reports;
 const each = { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed };
 
-test.each(Object.entries(each))('%s is valid by the schema', async (_, report) => {
+test.each(Object.entries(each))('%s is valid against the JUnit schema', async (_, report) => {
   expect(await validate(junit([report]))).toEqual(nothingWrong);
 });
 
-test('all of them in one file are valid, and the sums are right', async () => {
+test('several reports in one file are valid, and the totals are correct', async () => {
   const xml = junit([...Object.values(each), ...runs]);
   expect(await validate(xml)).toEqual(nothingWrong);
   expect(xml).toMatch(/<testsuites name="paws-top drill" tests="23" failures="2" errors="1" time="[0-9]+\.[0-9]{3}">/);
@@ -27,12 +27,12 @@ test('all of them in one file are valid, and the sums are right', async () => {
   expect(xml.match(/<failure /g)).toHaveLength(2);
 });
 
-test('the validator tells a wrong file', async () => {
+test('the validator rejects an invalid file', async () => {
   const wrong = await validate(junit([patroniLeaderKill]).replace('tests="2"', 'tests="two"'));
   expect(wrong).toEqual({ valid: false, errors: expect.arrayContaining([expect.stringContaining('tests')]) });
 });
 
-test('each system is a case with its recovery as the time, and the healing is one', () => {
+test('each system is a test case timed by its recovery, and healing is a test case too', () => {
   const xml = junit([cascade]);
   for (const [name, time] of [
     ['patroni', '27.118'],
@@ -44,7 +44,7 @@ test('each system is a case with its recovery as the time, and the healing is on
   expect(xml).toContain('lost: cascademn7m01-000058, acknowledged by redis1 at -0.048 s');
 });
 
-test('what failed is a failure with its reasons, also when it is the healing alone', () => {
+test('a failed drill is a failure with its reasons, even if only the healing failed', () => {
   expect(junit([failed])).toContain(
     '<failure message="patroni writable 71.3 s after the fault, target 60 s; patroni: a new leader',
   );
@@ -59,7 +59,7 @@ test('what failed is a failure with its reasons, also when it is the healing alo
   );
 });
 
-test('inconclusive is an error, not run is skipped, and neither is green', () => {
+test('an inconclusive drill is an error and a drill that was not run is skipped, so neither passes', () => {
   expect(junit([inconclusive])).toMatch(
     /failures="0" errors="1"[\s\S]*<testcase name="patroni"[^>]*>\n +<error message="patroni: nobody could read/,
   );
@@ -70,13 +70,13 @@ test('inconclusive is an error, not run is skipped, and neither is green', () =>
   expect(junit([odd])).toMatch(/<testcase name="verdict"[^>]*>\n +<failure message="for a reason of its own"/);
 });
 
-test('runs of the same drill are told apart', () => {
+test('runs of the same drill get distinct names', () => {
   const xml = junit(runs);
   expect(xml).toContain('<testsuite name="patroni-leader-kill (run 1)"');
   expect(xml).toContain('<testcase name="patroni (run 5)"');
 });
 
-test('text from outside cannot break out, and what XML has no place for is gone', async () => {
+test('untrusted text is escaped, and characters that XML forbids are removed', async () => {
   const hostile = "</system-out>]]>&amp;\"<x a='1'>\u0000\u0007\u001b[31mred\u001b[0m\ud800\ufffe🐘";
   const xml = junit([
     {

@@ -3,7 +3,7 @@ import { createRecorder } from '../../../source/drills/recorder.ts';
 import { notRun } from '../../../source/drills/report/results.ts';
 import { plan, target } from '../../screens/fake-drills.ts';
 
-test('a target of several faults is named once, and each of several targets', () => {
+test('a report lists each target once, even if it has several faults', () => {
   const breaks = [
     { fault: { kind: 'loss', percent: 5 }, targets: [target('patroni3')] },
     { fault: { kind: 'rate', kbit: 1_000 }, targets: [target('patroni3'), target('patroni1')] },

@@ -14,7 +14,7 @@ const attempt = (told: Told): Attempt => ({
   ...told,
 });
 
-/** An acknowledgement every 50 ms in [from, to). */
+/** Returns one acknowledged attempt every 50 ms in [from, to). */
 const acks = (member: string, from: number, to: number, more: Partial<Attempt> = {}): Attempt[] =>
   Array.from({ length: Math.ceil((to - from) / 50) }, (_, index) => {
     const endedAt = from + 50 * index;
@@ -23,7 +23,7 @@ const acks = (member: string, from: number, to: number, more: Partial<Attempt> =
 
 const ids = (attempts: readonly Attempt[]) => new Set(attempts.map(({ id }) => id));
 
-test('a clean failover: the outage lies between the last and the next acknowledgement', () => {
+test('in a clean failover, the outage is the gap between the last and the next acknowledgement', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('a', 1000, 3000, { outcome: 'failed' }), ...acks('b', 3020, 4000)];
   const read = ids(attempts.filter(({ outcome }) => outcome === 'acked'));
   const told = tally({ attempts, read, injectedAt: 980, from: 0, to: 4000 });
@@ -31,7 +31,7 @@ test('a clean failover: the outage lies between the last and the next acknowledg
   expect(told.writes).toMatchObject({ attempted: 80, acked: 40, failed: 40, lost: 0, unexpected: 0, recovered: 0 });
 });
 
-test('where writes stop and go on all the time they are back with the first one, unless the last gap never ends', () => {
+test('intermittent writes count as recovered from the first acknowledgement, unless the last gap never ends', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('a', 1100, 3000), ...acks('a', 6000, 7000)];
   const told = { attempts, read: ids(attempts), injectedAt: 1020, from: 0 };
   expect(tally({ ...told, to: 7000, fitful: true })).toMatchObject({ outageMs: 6000 - 2950, writableAt: 1100 });
@@ -39,14 +39,14 @@ test('where writes stop and go on all the time they are back with the first one,
   expect(tally({ ...told, to: 17_000, fitful: true })).toMatchObject({ outageMs: 17_000 - 6950, writableAt: null });
 });
 
-test('without a final read nothing is said to be lost or not lost', () => {
+test('without a final read, data loss is unknown', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('b', 3000, 4000)];
   const told = tally({ attempts, read: null, injectedAt: 980, from: 0, to: 4000 });
   expect(told).toMatchObject({ outageMs: null, writableAt: 3000, lost: [] });
   expect(told.writes).toMatchObject({ lost: null, unexpected: null, recovered: null, acked: 40 });
 });
 
-test('acknowledgements that did not last are loss, not availability', () => {
+test('acknowledged writes that did not survive count as data loss, not as availability', () => {
   const kept = [...acks('a', 0, 1000), ...acks('b', 5000, 6000)];
   const zombie = acks('a', 1000, 5000, { viaOld: true });
   const told = tally({ attempts: [...kept, ...zombie], read: ids(kept), injectedAt: 990, from: 0, to: 6000 });
@@ -57,7 +57,7 @@ test('acknowledgements that did not last are loss, not availability', () => {
   expect(told.writes.viaOldPrimary).toEqual({ attempted: 80, acked: 80, failed: 0, indeterminate: 0 });
 });
 
-test('two masters side by side last from the first of the new to the last of the old', () => {
+test('a split brain lasts from the new master’s first acknowledgement to the old master’s last', () => {
   const old = acks('a', 0, 5000);
   const fresh = acks('b', 2020, 8000);
   const told = tally({ attempts: [...old, ...fresh], read: ids(fresh), injectedAt: 2000, from: 0, to: 8000 });
@@ -65,17 +65,17 @@ test('two masters side by side last from the first of the new to the last of the
   expect(told.writes.lost).toBe(old.length);
 });
 
-test('a handover and a handover back are no two primaries', () => {
+test('a switchover and a switch back are not a split brain', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('b', 2000, 3000), ...acks('a', 4000, 5000, {})];
   expect(tally({ attempts, read: ids(attempts), injectedAt: 990, from: 0, to: 5000 }).twoPrimariesMs).toBe(0);
 });
 
-test('where every member takes writes there are no two primaries', () => {
+test('there is no split brain if every member accepts writes', () => {
   const attempts = ['a', 'b', 'c'].flatMap((member) => acks(member, 0, 3000));
   expect(tally({ attempts, read: ids(attempts), injectedAt: 1000, from: 0, to: 3000 }).twoPrimariesMs).toBe(0);
 });
 
-test('a zombie acknowledgement after the new primary writes shows two primaries', () => {
+test('a late acknowledgement from the old primary, after the new one accepts writes, shows a split brain', () => {
   const zombie = attempt({ id: 'z', member: 'a', sentAt: 1000, endedAt: 4010, viaOld: true });
   const kept = [...acks('a', 0, 1000), ...acks('b', 3000, 5000)];
   const told = tally({ attempts: [...kept, zombie], read: ids(kept), injectedAt: 990, from: 0, to: 5000 });
@@ -84,26 +84,26 @@ test('a zombie acknowledgement after the new primary writes shows two primaries'
   expect(told.writes.viaOldPrimary).toMatchObject({ attempted: 1, acked: 1 });
 });
 
-test('writes that never come back: the outage lasts until writing ended, and nobody is writable', () => {
+test('if writes never resume, the outage lasts until writing ends and there is no recovery time', () => {
   const attempts = acks('a', 0, 1000);
   const told = tally({ attempts, read: ids(attempts), injectedAt: 990, from: 0, to: 9000 });
   expect(told).toMatchObject({ outageMs: 8050, writableAt: null });
 });
 
-test('nothing survived: no outage can be told', () => {
+test('if no write survived, the outage is unknown', () => {
   const attempts = acks('a', 0, 1000);
   const told = tally({ attempts, read: new Set(), injectedAt: 990, from: 0, to: 2000 });
   expect(told).toMatchObject({ outageMs: null, writableAt: null });
   expect(told.writes.lost).toBe(20);
 });
 
-test('writes that go on: writable is the next acknowledgement', () => {
+test('if writes never stop, the recovery time is the next acknowledgement', () => {
   const attempts = acks('a', 0, 3000);
   const told = tally({ attempts, read: ids(attempts), injectedAt: 1010, from: 0, to: 3000 });
   expect(told).toMatchObject({ outageMs: 50, writableAt: 1050 });
 });
 
-test('a gap from before the injection is none of its doing', () => {
+test('a gap before the injection does not count as an outage', () => {
   const attempts = [...acks('a', 0, 500), ...acks('a', 1500, 3000)];
   expect(tally({ attempts, read: ids(attempts), injectedAt: 2000, from: 0, to: 3000 }).outageMs).toBe(50);
 });
@@ -114,7 +114,7 @@ test('an old primary that acknowledges once more after the injection does not en
   expect(told).toMatchObject({ outageMs: 4000 - 1050, writableAt: 4000 });
 });
 
-test('what was indeterminate and is there is recovered; what nobody wrote, or what had failed, is unexpected', () => {
+test('surviving indeterminate writes count as recovered, and surviving failed or unknown ids as unexpected', () => {
   const attempts = [
     attempt({ id: 'kept', endedAt: 10 }),
     attempt({ id: 'maybe', endedAt: 20, outcome: 'indeterminate' }),
@@ -128,7 +128,7 @@ test('what was indeterminate and is there is recovered; what nobody wrote, or wh
   expect(writes).toMatchObject({ lost: 0, recovered: 2, unexpected: 2 });
 });
 
-test('every attempt is in one class, and lost and kept make up the acknowledged, whatever the history', () => {
+test('for random histories, every attempt has one outcome and every acknowledged write is either lost or kept', () => {
   let seed = 7;
   const random = (below: number) => {
     seed = (seed * 48271) % 2147483647;
@@ -159,7 +159,7 @@ test('every attempt is in one class, and lost and kept make up the acknowledged,
   }
 });
 
-test('a lane has an acknowledgement where it came, the others where they were sent', () => {
+test('the write chart places acknowledgements at their arrival time, and other attempts at their send time', () => {
   const attempts = [
     attempt({ id: '1', sentAt: 90, endedAt: 110 }),
     attempt({ id: '2', sentAt: 95, endedAt: 1095, outcome: 'indeterminate' }),
@@ -175,12 +175,12 @@ test('a lane has an acknowledgement where it came, the others where they were se
   });
 });
 
-test('a lane reaches to its end, whatever happened', () => {
+test('the write chart extends to its end time even without attempts', () => {
   const lane = laneOf([attempt({ id: '1', endedAt: 50 })], { from: 0, to: 350, sliceMs: 100, injectedAt: 40 });
   expect(lane).toMatchObject({ acked: [1, 0, 0, 0], failed: [0, 0, 0, 0], indeterminate: [0, 0, 0, 0] });
 });
 
-test('once another member acknowledges, what still goes to the old primary is left out of the lane', () => {
+test('once another member acknowledges, attempts on the old primary are omitted from the write chart', () => {
   const attempts = [
     ...acks('a', 0, 100),
     attempt({ id: 'x', sentAt: 150, endedAt: 150, outcome: 'failed', viaOld: true }),

@@ -25,7 +25,7 @@ afterEach(() => rmSync(workFolder, { recursive: true }));
 
 type World = { images?: string[]; pull?: number; failing?: string };
 
-/** Programs that note how they are called; the engine has `images`, a pull ends with `pull`. */
+/** Fake programs that record their calls. The engine has `images`, and a pull exits with code `pull`. */
 function world({ images = [], pull = 1, failing }: World) {
   const ran: string[] = [];
   const exitCodeOf = (line: string) => {
@@ -58,7 +58,7 @@ function ensure(situation: World, change: { wanted?: string; machine?: Machine }
   return { ran, said, done: ensureBaseImage(options) };
 }
 
-test('an image that the user names is taken as it is', async () => {
+test('an image configured by the user is used unchanged', async () => {
   const { ran, done } = ensure({}, { wanted: 'registry.example/debian:13' });
   expect(await done).toBe('registry.example/debian:13');
   expect(ran).toEqual([]);
@@ -68,13 +68,13 @@ test.each([
   ['Debian’s image that is here', { images: ['debian:trixie-slim', 'paws-top/base:trixie'] }, 'debian:trixie-slim'],
   ['our own that is here', { images: ['paws-top/base:trixie'] }, 'paws-top/base:trixie'],
   ['Debian’s image that can be pulled', { pull: 0 }, 'debian:trixie-slim'],
-])('%s is used, and nothing is made', async (_, situation, name) => {
+])('%s is used, and nothing is built', async (_, situation, name) => {
   const { ran, done } = ensure(situation, { wanted: 'debian:trixie-slim' });
   expect(await done).toBe(name);
   expect(ran.filter((line) => line.includes('mmdebstrap'))).toEqual([]);
 });
 
-test('what cannot be pulled is made from this machine’s mirror, checked, under a name of our own', async () => {
+test("if the pull fails, the image is built from this machine's mirror and given paws-top's own name", async () => {
   const { ran, said, done } = ensure({});
   expect(await done).toBe('paws-top/base:trixie');
   const made = ran.find((line) => line.includes('--variant=minbase'));
@@ -87,7 +87,7 @@ test('what cannot be pulled is made from this machine’s mirror, checked, under
   expect(readdirSync(workFolder)).toEqual([]);
 });
 
-/** A pull that lasts until it is stopped, beside a tree that was begun before the engine was there. */
+/** Races a pull against a root filesystem build that was started before the engine was available. */
 async function besidePull(pull: 'hangs' | 'works', archive: Promise<string>) {
   const { ran, run } = world({});
   const ends: string[] = [];
@@ -107,18 +107,18 @@ async function besidePull(pull: 'hangs' | 'works', archive: Promise<string>) {
   return { name, ends, ran };
 }
 
-test('a tree that is there before the pull has ended is taken, and the pull is stopped', async () => {
+test('if the local build finishes before the pull, it is used and the pull is aborted', async () => {
   const { name, ends, ran } = await besidePull('hangs', Promise.resolve('/made/tree.tar'));
   expect([name, ends]).toEqual(['paws-top/base:trixie', ['pull']]);
   expect(ran).toContain('docker import /made/tree.tar paws-top/base:trixie');
 });
 
-test('a pull that works is taken while the tree is still being made, or failed', async () => {
+test('a successful pull is used if the local build is still running or has failed', async () => {
   expect((await besidePull('works', new Promise(() => {}))).name).toBe('debian:trixie-slim');
   expect((await besidePull('works', Promise.reject(new Error('no mirror')))).name).toBe('debian:trixie-slim');
 });
 
-test('a tree that nobody needs any more is stopped and leaves nothing', async () => {
+test('ending a build that is no longer needed aborts it and removes its files', async () => {
   const { run: done } = world({});
   const began = Promise.withResolvers<void>();
   const run: Run = (argv, options) => {
@@ -136,7 +136,7 @@ test('a tree that nobody needs any more is stopped and leaves nothing', async ()
   expect(readdirSync(workFolder)).toEqual([]);
 });
 
-test('what an interrupted run left is removed, and so is the tree of a run that fails', async () => {
+test('the folders of an interrupted run and of a failed build are removed', async () => {
   mkdirSync(join(workFolder, 'base-image-old'));
   const { ran, done } = ensure({ failing: 'mmdebstrap --variant' });
   await expect(done).rejects.toMatchObject({ kind: 'rejected', message: expect.stringContaining('it went wrong') });
@@ -147,7 +147,7 @@ test('what an interrupted run left is removed, and so is the tree of a run that 
 test.each([
   ['can be made', true, 20_000],
   ['cannot be made', false, 300_000],
-])('where an image %s, a pull has its time', async (_, root, expected) => {
+])('if an image %s locally, the pull gets the matching timeout', async (_, root, expected) => {
   const deadlines: unknown[] = [];
   const cli: Run = async (argv, options) => {
     if (argv[0] === 'pull') deadlines.push(options?.timeoutMs);
@@ -163,11 +163,11 @@ test.each([
   ['our own', 'paws-top/base:trixie', ''],
   ['none that is named', undefined, ''],
   ['another', 'debian:sid', 'debian:sid'],
-])('%s is the same base as the usual one or is not', (_, wanted, kind) => {
+])('%s is classified as the default base image or as a different one', (_, wanted, kind) => {
   expect(baseKind(wanted)).toBe(kind);
 });
 
-test('who is not root is told what to run', async () => {
+test('a non-root user gets an error with the commands to run', async () => {
   const { done } = ensure({ pull: 124 }, { machine: { ...machine, root: false } });
   await expect(done).rejects.toMatchObject({
     kind: 'precondition',

@@ -19,7 +19,7 @@ function read(text: string, variables: Record<string, string> = {}): ComposeFile
 const shipped = read(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'));
 const names = (list: readonly { readonly name: string }[]) => list.map(({ name }) => name);
 
-test('variables are filled in as Compose does', () => {
+test('variables are interpolated as in Compose', () => {
   const variables = { A: 'a', EMPTY: '' };
   expect(
     // biome-ignore lint/suspicious/noTemplateCurlyInString: Compose's own syntax
@@ -34,7 +34,7 @@ test('the shipped file has four profiles; full has thirteen services', () => {
   expect(names(servicesOf(shipped, 'backend'))).toContain('backend');
 });
 
-test('the shipped file names the variable that moves each port, and the one that moves the network', () => {
+test('the shipped file has a variable for each published port and for the subnet', () => {
   const ports = shipped.services.flatMap((service) => service.ports);
   expect(ports.filter(({ variable }) => variable === null)).toEqual([]);
   expect(ports.find(({ hostPort }) => hostPort === 6379)).toEqual({
@@ -50,13 +50,13 @@ test('each service of the shipped file has a memory limit', () => {
   expect(shipped.services.filter(({ memoryLimitBytes }) => memoryLimitBytes === null)).toEqual([]);
 });
 
-test('the passwords that the shipped file requires all reach a container, from which they can be recovered', () => {
+test('every password that the shipped file requires is passed to a container, so it can be recovered', () => {
   const recoverable = new Set(shipped.services.flatMap(({ required }) => Object.values(required)));
   expect(shipped.requiredVariables).toContain('PAWS_POSTGRES_PASSWORD');
   expect([...recoverable].sort()).toEqual([...shipped.requiredVariables].sort());
 });
 
-test('ports in short and long form are read, chosen and ranged ones are left out', () => {
+test('ports are parsed in short and long syntax, skipping ranges and engine-assigned ports', () => {
   const file = read(
     `
 services:
@@ -72,7 +72,7 @@ services:
   ]);
 });
 
-test('named volumes in short and long form are read, folders and nameless ones are not; so is what a service calls itself', () => {
+test('named volumes and service aliases are parsed, skipping bind mounts and anonymous volumes', () => {
   const file = read(`
 services:
   a:
@@ -87,7 +87,7 @@ services:
   expect(file.services[0]?.aliases).toEqual(['host-a', '10.0.0.1']);
 });
 
-test('lists and maps of environment and labels are read alike, and memory limits in both places', () => {
+test('environment and labels are parsed from lists and maps, and memory limits from both keys', () => {
   const file = read(`
 services:
   a: { environment: [X=1, Y=a=b], labels: [l=1], mem_limit: 1.5g, command: redis-server --port 1 }
@@ -104,7 +104,7 @@ services:
   });
 });
 
-test('files are merged as Compose does: maps by key, lists one behind the other, a command as a whole', () => {
+test('files are merged as in Compose: maps by key, lists appended, commands replaced', () => {
   const base = `services: { a: { image: x, command: [one, two], environment: [A=1, B=2], ports: ['1:1'] } }`;
   const over = `services: { a: { command: [three], environment: { B: 3 }, ports: ['2:2'] }, b: { profiles: [more] } }`;
   const file = parseComposeFile(base, {}, [over]);
@@ -114,11 +114,11 @@ test('files are merged as Compose does: maps by key, lists one behind the other,
   ]);
 });
 
-test.each(['', 'just text', 'a: [1', '- list', 'services: 3', '\u0000'])('%j is no compose file', (text) => {
+test.each(['', 'just text', 'a: [1', '- list', 'services: 3', '\u0000'])('%j is not a compose file', (text) => {
   expect(parseComposeFile(text, {})).toBeNull();
 });
 
-test('the active profile is the smallest that has everything that exists', () => {
+test('the active profile is the smallest one that includes all existing services', () => {
   expect(rosterOf(shipped, ['etcd1', 'patroni1']).profile).toBe('minimal');
   expect(rosterOf(shipped, ['etcd1', 'backend']).profile).toBe('backend');
   const full = rosterOf(shipped, ['etcd1', 'patroni2']);
@@ -126,19 +126,19 @@ test('the active profile is the smallest that has everything that exists', () =>
   expect(names(full.expected)).toContain('redis3');
 });
 
-test('nothing exists: nothing is expected; unknown services are no argument', () => {
+test('no services are expected if none exists, and unknown services are ignored', () => {
   expect(rosterOf(shipped, [])).toEqual({ profile: null, expected: [] });
   expect(rosterOf(shipped, ['somebody-else', 'etcd1']).profile).toBe('minimal');
 });
 
-test('without profiles every service is expected; with profiles that exclude each other only what exists', () => {
+test('all services are expected if there are no profiles, and only existing ones if no profile fits', () => {
   const plain = read('services: { a: {}, b: {} }');
   expect(rosterOf(plain, ['a'])).toMatchObject({ profile: null, expected: [{ name: 'a' }, { name: 'b' }] });
   const split = read('services: { a: { profiles: [x] }, b: { profiles: [y] }, c: {} }');
   expect(names(rosterOf(split, ['a', 'b']).expected)).toEqual(['a', 'b']);
 });
 
-test('an unknown profile is refused with those that are allowed', () => {
+test('an unknown profile is rejected with the list of allowed ones', () => {
   expect(() => requireProfile(shipped, 'huge')).toThrow(
     'unknown profile "huge"; allowed are minimal, backend, full, proxy',
   );

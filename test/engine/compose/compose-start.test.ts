@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Compose } from '../../../source/engine/compose/compose.ts';
 import { startContainers } from '../../../source/engine/compose/compose-start.ts';
 
-/** Compose that answers with these errors, one after the other, and then does it. */
+/** A fake Compose that fails with each of these errors in turn and then succeeds. */
 function composeWith(...errors: string[]) {
   const asked: string[] = [];
   const compose: Compose = async (argv) => {
@@ -15,13 +15,13 @@ function composeWith(...errors: string[]) {
   return { asked, compose };
 }
 
-test('what was just killed may still hold an address: then it is tried again', async () => {
+test('the start is retried if a container that was just killed still holds the address', async () => {
   const { asked, compose } = composeWith('Address already in use');
   await startContainers(compose, ['up'], { project: 'paws' });
   expect(asked).toEqual(['up', 'up']);
 });
 
-test('what another try would not change is told at once', async () => {
+test('a permanent error is thrown without a retry', async () => {
   const { asked, compose } = composeWith('no such image');
   await expect(startContainers(compose, ['up'], { project: 'paws' })).rejects.toMatchObject({
     kind: 'rejected',
@@ -30,7 +30,7 @@ test('what another try would not change is told at once', async () => {
   expect(asked).toEqual(['up']);
 });
 
-test('waiting for another try ends when it is interrupted', async () => {
+test('aborting the signal ends the wait for a retry', async () => {
   const interrupted = new AbortController();
   const { compose } = composeWith('Conflict. The container name is in use');
   const starting = startContainers(compose, ['up'], { project: 'paws', signal: interrupted.signal });

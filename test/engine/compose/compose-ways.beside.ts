@@ -9,7 +9,7 @@ import type { Diagnosis } from '../../../source/systems/kit/check.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
 
-// A project in several files, which include, extend and take back; its name, files and profiles stand in its `.env`.
+// A multi-file project that uses include, extends, !reset and !override. Its `.env` sets the name, files and profiles.
 
 const project = 'compose-ways';
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-ways-'));
@@ -56,12 +56,12 @@ const status = async (): Promise<Report> => {
   return JSON.parse(stdout) as Report;
 };
 
-test('it is as Compose reads it: nothing drifted, and whose container is taken away is missing', async () => {
+test('the project is read as Compose reads it: no drift is reported, and a removed container is shown as missing', async () => {
   await eventually(async () => ((await status()).verdict.level === 'ok' ? true : null), 60_000);
   const { findings, unread } = await eventually(async () => {
     const { stdout } = await runCli(['doctor', '--json', '--project', project]);
     const diagnosis = JSON.parse(stdout) as Diagnosis;
-    return diagnosis.unread.some((what) => what.includes('no answer within')) ? null : diagnosis; // a busy engine
+    return diagnosis.unread.some((what) => what.includes('no answer within')) ? null : diagnosis; // retry if the engine was busy
   }, 60_000);
   expect({ findings, unread }).toEqual({ findings: [], unread: [] });
 

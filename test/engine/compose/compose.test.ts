@@ -44,7 +44,7 @@ test('the shipped folder is found from the source and from the bundle', () => {
   expect(() => composeDir('/nowhere/at/all')).toThrow('install paws-top again');
 });
 
-test('our own project has the name of the flag, of the environment, of .env, or paws', async () => {
+test('the shipped project is named by the flag, then the environment, then .env, and defaults to paws', async () => {
   put('compose/compose.yaml', stack);
   expect(await open({})).toMatchObject({ name: 'paws', own: true });
   put('compose/.env', 'PAWS_PROJECT=from-file\nPORT=7\n');
@@ -55,7 +55,7 @@ test('our own project has the name of the flag, of the environment, of .env, or 
   expect((await open({ project: 'flag', env: { PAWS_PROJECT: 'from-env' } })).name).toBe('flag');
 });
 
-test('another’s compose file gives its own name: its `name`, or its folder as Compose writes it', async () => {
+test('a third-party project is named by its `name` or its folder, normalized as in Compose', async () => {
   put('compose/compose.yaml', stack);
   const named = put('theirs.yaml', 'name: theirs\nservices: { a: {} }');
   const nameless = put('plain.yaml', 'services: { a: {} }');
@@ -68,7 +68,7 @@ test('another’s compose file gives its own name: its `name`, or its folder as 
   expect((await open({ composeFile: typed })).name).toBe('mystack');
 });
 
-test('a compose file is read as Compose reads it, whatever it was saved as', async () => {
+test('a compose file may use UTF-16 and CR line endings, but Latin-1 is rejected', async () => {
   const text = 'name: größe\rservices:\r  a:\r    image: redis\r';
   const saved = put('compose.yaml', '');
   writeFileSync(saved, `\uFEFF${text}`, 'utf16le');
@@ -77,14 +77,14 @@ test('a compose file is read as Compose reads it, whatever it was saved as', asy
   await expect(open({ composeFile: saved })).rejects.toThrow('compose.yaml is not in UTF-8, which line 1 shows');
 });
 
-test('a compose file that is not there, or is none, is a usage error', async () => {
+test('a missing or invalid compose file is a usage error', async () => {
   put('compose/compose.yaml', stack);
   await expect(open({ composeFile: join(folder, 'no.yaml') })).rejects.toMatchObject({ kind: 'usage' });
   const text = put('text.yaml', 'just text');
   await expect(open({ composeFile: text })).rejects.toThrow('is not a compose file');
 });
 
-/** A program that notes how it is called. */
+/** A fake program that records its calls. */
 function noting(): { run: Run; calls: { argv: readonly string[]; options: RunOptions }[] } {
   const calls: { argv: readonly string[]; options: RunOptions }[] = [];
   const run: Run = async (argv, options = {}) => {
@@ -94,7 +94,7 @@ function noting(): { run: Run; calls: { argv: readonly string[]; options: RunOpt
   return { run, calls };
 }
 
-test('Compose is told project, file, variables, secrets and profiles', async () => {
+test('Compose is called with the project, file, variables, secrets and profiles', async () => {
   put('compose/compose.yaml', stack);
   const settings = put('compose/.env', 'PORT=7\n');
   const secrets = put('state/paws-top/mine/secrets.env', 'PAWS_REDIS_PASSWORD=hush\n');
@@ -110,7 +110,7 @@ test('Compose is told project, file, variables, secrets and profiles', async () 
   expect(calls[0]?.options).toMatchObject({ cwd: project.folder, env: { PAWS_PROJECT: 'mine' } });
 });
 
-test('containers tell all that they were made from: overrides, variables and the folder that paths start from', async () => {
+test('container labels give the compose files, overrides, env files and project folder', async () => {
   put('compose/compose.yaml', stack);
   put('theirs/a.yaml', 'services: { db: { image: postgres } }');
   put('b.yaml', `services: { db: { ports: ['\${PORT}:5432'] } }`);
@@ -128,18 +128,18 @@ test('containers tell all that they were made from: overrides, variables and the
   expect(calls[0]?.argv.slice(5).join(' ').replaceAll(folder, '')).toBe(
     '--project-directory  --project-name theirs --file /theirs/a.yaml --file /b.yaml --env-file /my.env up',
   );
-  // Others use the label to say what a container is.
+  // Third-party stacks also use this label to declare a container's system.
   expect(filesBehind({ ...labels, 'paws-top.system': 'redis' })).toMatchObject({ path: `${folder}/theirs/a.yaml` });
   const ours = filesBehind({ ...labels, 'paws-top.system': 'redis', 'paws-top.context': 'abc' });
   expect(ours).toMatchObject({ path: join(composeDir(), 'compose.yaml'), overrides: [join(folder, 'b.yaml')] });
   expect(filesBehind({})).toBeNull();
-  // As podman-compose writes it, with and without the folder that it was typed in.
+  // podman-compose writes relative paths; test with and without the working directory label.
   const relative = { [`${label}.config_files`]: 'a.yaml' };
   expect(filesBehind({ ...relative, [`${label}.working_dir`]: folder })?.path).toBe(`${folder}/a.yaml`);
   expect(filesBehind(relative)).toBeNull();
 });
 
-test('what only Compose can read it is asked for; who has none is told so', async () => {
+test('a file with includes is resolved by Compose, and the error explains if Compose is missing', async () => {
   const path = put('theirs/compose.yaml', 'include: [more.yaml]\nservices: { db: { image: postgres } }');
   put('theirs/.env', 'COMPOSE_PROJECT_NAME=named\n');
   const read = { name: 'theirs', services: { db: { image: 'postgres' }, more: { command: ['echo', '$$HOME'] } } };
@@ -159,7 +159,7 @@ test('what only Compose can read it is asked for; who has none is told so', asyn
   );
 });
 
-test('without secrets the required variables are filled, so that `down` works; others’ files are left alone', async () => {
+test('without secrets, required variables get placeholders so that `down` works, but only for the shipped file', async () => {
   put('compose/compose.yaml', stack);
   const { run, calls } = noting();
   const env = { XDG_STATE_HOME: join(folder, 'state') };
@@ -179,7 +179,7 @@ test.each([
     { command: ['/usr/libexec/docker/cli-plugins/docker-compose'], version: '2.26.1' },
   ],
   ['none, when there is only the old one', { 'docker-compose': '1.29.2' }, null],
-])('Compose is found: %s', async (_, present: Record<string, string>, expected) => {
+])('Compose detection finds %s', async (_, present: Record<string, string>, expected) => {
   const run: Run = async (argv) => {
     const stdout = present[argv.slice(0, -2).join(' ')];
     return { exitCode: stdout === undefined ? 127 : 0, stdout: stdout ?? '', stderr: '' };
@@ -187,13 +187,13 @@ test.each([
   expect(await findCompose(run)).toEqual(expected);
 });
 
-test('Compose’s progress is said in few words', () => {
+test('Compose progress lines are summarized', () => {
   expect(composeStep(' Container paws-etcd1-1  Started', 'paws')).toBe('etcd1 started');
   expect(composeStep(' Network paws  Creating', 'paws')).toBe('paws creating');
   expect(composeStep('time="…" level=warning', 'paws')).toBeNull();
 });
 
-test('a failure carries the last twenty lines', () => {
+test('the error of a failed command includes its last twenty lines', () => {
   const stderr = Array.from({ length: 30 }, (_, index) => `line ${index}`).join('\n');
   const failing = () => requireSuccess({ exitCode: 1, stdout: '', stderr }, 'starting');
   expect(failing).toThrow(/^starting failed: line 10\n[\s\S]*line 29$/);

@@ -31,14 +31,14 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const both = async () => ({ one: await contextHash(folder, 'one', ''), two: await contextHash(folder, 'two', '') });
 const edit = (name: string, text: string) => writeFileSync(join(folder, name), text);
 
-test('a target is made of its own stages and those they build on', () => {
+test('a target consists of its own stage and the stages it depends on', () => {
   const stages = parseDockerfile(readFileSync(join(folder, 'Dockerfile'), 'utf8'));
   expect(stagesFor(stages, 'one').map(({ name }) => name)).toEqual(['debian', 'one-files', 'one']);
   expect(stagesFor(stages, '').map(({ name }) => name)).toEqual(['debian', 'two']);
   expect(stages.find(({ name }) => name === 'two')?.copies).toEqual(['two']);
 });
 
-test('a Dockerfile without the stages that a target does not need keeps every letter of the others', () => {
+test('removing unneeded stages from a Dockerfile keeps the others verbatim', () => {
   const text = readFileSync(join(folder, 'Dockerfile'), 'utf8');
   const only = onlyStages(text, 'two');
   expect(parseDockerfile(only)).toEqual(stagesFor(parseDockerfile(text), 'two'));
@@ -50,11 +50,11 @@ test('the same files give the same hash', async () => {
   expect(await both()).toEqual(await both());
 });
 
-test('another base image makes another image', async () => {
+test('a different base image changes the hash', async () => {
   expect(await contextHash(folder, 'one', 'debian:sid')).not.toBe((await both()).one);
 });
 
-test('a file that only one target copies changes that one alone', async () => {
+test("changing a file that only one target copies changes only that target's hash", async () => {
   const before = await both();
   edit('one/start', 'changed');
   const after = await both();
@@ -62,7 +62,7 @@ test('a file that only one target copies changes that one alone', async () => {
   expect(after.two).toBe(before.two);
 });
 
-test('a file of the common stage, and the execute bit, change what is made of them', async () => {
+test('changing a shared file or an execute bit changes the hash of the affected targets', async () => {
   const before = await both();
   edit('common', 'changed');
   const after = await both();
@@ -72,20 +72,20 @@ test('a file of the common stage, and the execute bit, change what is made of th
   expect((await both()).two).not.toBe(after.two);
 });
 
-test('files that nobody copies, and remarks, change nothing', async () => {
+test('comments and files that are not copied do not affect the hash', async () => {
   const before = await both();
   edit('compose.yaml', 'services: {}');
   edit('Dockerfile', readFileSync(join(folder, 'Dockerfile'), 'utf8').replace('# a remark', '# another'));
   expect(await both()).toEqual(before);
 });
 
-test('both of Docker’s builders are understood', () => {
+test('build steps are parsed from both BuildKit and classic builder output', () => {
   expect(buildStep('Step 3/7 : RUN apt-get update')).toBe('3/7 RUN apt-get update');
   expect(buildStep('#12 [etcd-files 1/2] RUN apt-get update')).toBe('etcd-files 1/2 RUN apt-get update');
   expect(buildStep(' ---> 303393312f1a')).toBeNull();
 });
 
-test('several builds at once are told in one line, with what is being fetched', () => {
+test('parallel builds are summarized in one line, including the package being fetched', () => {
   const read = buildProgress([
     { service: 'etcd1', name: 'paws-top/etcd:latest' },
     { service: 'patroni1', name: 'paws-top/patroni:latest' },
@@ -109,7 +109,7 @@ test('several builds at once are told in one line, with what is being fetched', 
   expect(read('Step 3/7 : RUN unpack patroni')).toBe('3/7 RUN unpack patroni');
 });
 
-test('only images of ours that have lost their name to another build are removed', async () => {
+test('only paws-top images that a newer build replaced are pruned', async () => {
   const ran: string[] = [];
   await removeReplaced(async (argv) => {
     ran.push(argv.join(' '));

@@ -39,7 +39,7 @@ function facts(change: Partial<Preflight> = {}): Preflight {
   return { ...base, local: true, willBuild: false, dataFolder: null, availableBytes: null, ...change };
 }
 
-/** A server on a free port of this machine. */
+/** Starts a server on a free local port. */
 async function listening(): Promise<{ port: number; close: () => Promise<void> }> {
   const server = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
@@ -53,7 +53,7 @@ function onPort(port: number): Partial<Preflight> {
   return { project: one, services: one.file.services, profile: null };
 }
 
-test('a port that is taken is named with its holder and the variable that moves it', async () => {
+test('a port conflict names the process that holds the port and the variable that changes it', async () => {
   const { port, close } = await listening();
   const [finding, ...others] = await preflight(facts(onPort(port)));
   await close();
@@ -64,13 +64,13 @@ test('a port that is taken is named with its holder and the variable that moves 
   );
 });
 
-test('a port that nobody holds is fine', async () => {
+test('a free port causes no problem', async () => {
   const { port, close } = await listening();
   await close();
   expect(await preflight(facts(onPort(port)))).toEqual([]);
 });
 
-test('ports of the project’s own containers do not count, also when they are paused', async () => {
+test("ports held by the project's own containers are not conflicts, even if they are paused", async () => {
   const { port, close } = await listening();
   const ports = [{ port: 6379, hostIp: '127.0.0.1', hostPort: port }];
   const own = containerWith({ ports, container: { project: 'paws', state: 'paused' } });
@@ -79,7 +79,7 @@ test('ports of the project’s own containers do not count, also when they are p
   expect(findings).toEqual([]);
 });
 
-test('a port that Docker holds for a container that is not listed: the engine is to be restarted', async () => {
+test('if Docker holds a port for an unlisted container, the advice is to restart the engine', async () => {
   const { title } = process;
   const { port, close } = await listening();
   process.title = 'docker-proxy';
@@ -92,14 +92,14 @@ test('a port that Docker holds for a container that is not listed: the engine is
   );
 });
 
-test('a port that another container publishes is found where the engine is elsewhere, too', async () => {
+test('a port published by another container is detected on a remote engine too', async () => {
   const ports = [{ port: 1, hostIp: '0.0.0.0', hostPort: 4711 }];
   const other = containerWith({ ports, container: { name: 'their-redis', project: 'theirs' } });
   const [finding] = await preflight(facts({ ...onPort(4711), containers: [other], local: false }));
   expect(finding?.message).toContain('is taken by container their-redis');
 });
 
-test('a listener is found in the table of sockets, and its process', async () => {
+test('a listening socket and its process are found through /proc', async () => {
   const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 0100007F:18EB 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4455 1 0
    1: 0100007F:18EB 0100007F:9999 01 00000000:00000000 00:00000000 00000000     0        0 4456 1 0
@@ -120,7 +120,7 @@ test('networks overlap when they share an address', () => {
   expect(overlaps('fd00::/8', '172.28.0.0/16')).toBe(false);
 });
 
-test('a subnet clash names the other network and the variable with numbers that are free', () => {
+test('a subnet conflict names the other network and suggests a free prefix', () => {
   const theirs = { name: 'theirs', project: 'theirs', subnets: ['172.28.0.0/20'], bridge: 'br-1' };
   const [finding] = subnetFindings({ project: withMemory, networks: [theirs] }, [
     { cidr: '172.31.5.0/24', device: 'eth0' },
@@ -130,7 +130,7 @@ test('a subnet clash names the other network and the variable with numbers that 
   );
 });
 
-test('a route of this machine clashes, the project’s own network and its bridge do not', () => {
+test("a local route conflicts with the subnet, but the project's own network and bridge do not", () => {
   const own = { name: 'paws', project: 'paws', subnets: ['172.28.0.0/16'], bridge: 'br-1' };
   const clash = (device: string) =>
     subnetFindings({ project: withMemory, networks: [own] }, [{ cidr: '172.28.0.0/16', device }]);
@@ -139,7 +139,7 @@ test('a route of this machine clashes, the project’s own network and its bridg
   expect(clash('tun0')[0]?.message).toContain("this machine's route over tun0");
 });
 
-test('networks are read from Docker and from Podman', () => {
+test('networks are parsed from Docker and Podman output', () => {
   const docker = {
     Name: 'a',
     Id: '0123456789abcdef',
@@ -154,7 +154,7 @@ test('networks are read from Docker and from Podman', () => {
   expect(parseNetworks('')).toEqual([]);
 });
 
-test('routes are read from the kernel, without the default one, nor the halves that a VPN makes of it', () => {
+test("kernel routes are parsed, skipping the default route and a VPN's two /1 routes", () => {
   const table = `Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT
 eth0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0
 tun0\t00000000\t0100080A\t0003\t0\t0\t0\t00000080\t0\t0\t0
@@ -164,7 +164,7 @@ docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0
   expect(parseRoutes(table)).toEqual([{ cidr: '172.17.0.0/16', device: 'docker0' }]);
 });
 
-test('too little memory names what is needed and the profile that fits', () => {
+test('a memory shortage reports the amount needed and a profile that fits', () => {
   const [finding] = memoryFindings(facts({ availableBytes: 200 * 1024 ** 2 }));
   expect(finding?.message).toBe(
     'the profile "full" needs about 300 MB of memory and 200 MB can be had; minimal needs 100 MB: paws-top up minimal',
@@ -175,7 +175,7 @@ test('too little memory names what is needed and the profile that fits', () => {
   expect(memoryFindings(facts({ availableBytes: 300 * 1024 ** 2 }))).toEqual([]);
 });
 
-test('what runs already needs no further memory', () => {
+test('running services need no additional memory', () => {
   const running = containerWith({ container: { project: 'paws', service: 'more' } });
   expect(memoryFindings(facts({ availableBytes: 100 * 1024 ** 2, containers: [running] }))).toEqual([]);
 });

@@ -8,7 +8,7 @@ import { ensureSecrets, secretsFile } from '../../../source/engine/compose/secre
 import { containerWith } from '../containers.ts';
 import { odd } from '../odd-passwords.ts';
 
-test('Compose reads odd passwords back as they are', async () => {
+test('Compose reads passwords with special characters back unchanged', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-secrets-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const env = { XDG_STATE_HOME: folder };
@@ -27,6 +27,6 @@ test('Compose reads odd passwords back as they are', async () => {
   const args = ['--env-file', secretsFile(env, 'odd'), '--file', composeFile, 'config', '--format', 'json'];
   const { stdout } = spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
   const read = JSON.parse(stdout).services as Record<string, { environment: { KEY: string } }>;
-  // `config` prints a compose file again, in which a dollar sign is doubled.
+  // `config` prints a compose file, in which dollar signs are doubled.
   expect(odd.map((_, at) => read[`s${at}`]?.environment.KEY.replaceAll('$$', '$'))).toEqual(odd);
 });

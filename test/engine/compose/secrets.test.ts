@@ -50,7 +50,7 @@ const db = (state: 'running' | 'exited', password: string) =>
   containerWith({ container: { service: 'db', project: 'paws', state }, env: { SUPERUSER: password } });
 const cache = containerWith({ container: { service: 'cache', project: 'paws' }, env: { AUTH: 'cache-secret' } });
 
-test('the first time random secrets are made, that only their owner can read', async () => {
+test('the first run generates random secrets that only their owner can read', async () => {
   expect(await ensure()).toBe('made');
   expect(Object.keys(kept()).sort()).toEqual(both);
   expect(kept().PAWS_DB_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
@@ -60,20 +60,20 @@ test('the first time random secrets are made, that only their owner can read', a
   expect(readdirSync(dirname(path()))).toEqual(['secrets.env']);
 });
 
-test('kept secrets stay as they are', async () => {
+test('stored secrets are kept unchanged', async () => {
   await ensure();
   const before = kept();
   expect(await ensure({ volumes: ['paws_db'] })).toBe('kept');
   expect(kept()).toEqual(before);
 });
 
-test('a lost file is recovered from the containers, the running ones first', async () => {
+test('a lost secrets file is recovered from the containers, preferring running ones', async () => {
   const containers = [db('exited', 'old'), db('running', 'new'), cache];
   expect(await ensure({ containers, volumes: ['paws_db'] })).toBe('recovered');
   expect(kept()).toEqual({ PAWS_DB_PASSWORD: 'new', PAWS_CACHE_PASSWORD: 'cache-secret' });
 });
 
-test('secrets that are lost while data remains are said before anything is written', async () => {
+test('if the secrets are lost but volumes remain, it fails before writing anything', async () => {
   const lost = ensure({ containers: [cache], volumes: ['paws_db', 'a', 'b', 'c'] });
   await expect(lost).rejects.toMatchObject({
     kind: 'precondition',
@@ -83,19 +83,19 @@ test('secrets that are lost while data remains are said before anything is writt
   expect(() => kept()).toThrow('ENOENT');
 });
 
-test('a variable that a newer version requires is added to those that are kept', async () => {
+test('a variable that a newer version requires is added to the stored secrets', async () => {
   await writePrivately(path(), 'PAWS_DB_PASSWORD=mine\n');
   expect(await ensure({ volumes: ['paws_db'] })).toBe('completed');
   expect(kept().PAWS_DB_PASSWORD).toBe('mine');
   expect(kept().PAWS_CACHE_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
 });
 
-test('what the user gives is not made', async () => {
+test('a secret set by the user is not generated', async () => {
   await ensure({ given: { PAWS_DB_PASSWORD: 'theirs' } });
   expect(Object.keys(kept())).toEqual(['PAWS_CACHE_PASSWORD']);
 });
 
-test('forgotten secrets are gone, and forgetting twice is fine', async () => {
+test('removing the secrets deletes the file and is idempotent', async () => {
   await ensure();
   await removeSecrets(env(), 'paws', here);
   await removeSecrets(env(), 'paws', here);
@@ -107,7 +107,7 @@ test.each([
   [[here, far], far, here],
   [[here], far, here],
   [[far], here, far],
-])('secrets stay until no engine has data that was made with them (%#)', async (users, first, last) => {
+])('secrets are kept until no engine has data created with them (%#)', async (users, first, last) => {
   for (const engine of users) await ensure({}, engine);
   const before = kept();
   await removeSecrets(env(), 'paws', first);
@@ -116,13 +116,16 @@ test.each([
   expect(readdirSync(dirname(path()))).toEqual([]);
 });
 
-test.each(odd)('the password %j is read back as it is', async (password) => {
+test.each(odd)('the password %j is read back unchanged', async (password) => {
   await ensure({ containers: [db('running', password), cache] });
   expect(kept().PAWS_DB_PASSWORD).toBe(password);
 });
 
-test.each(["it's $5", 'ends with \\'])('the password %j, which no file can hold, is refused', async (password) => {
-  const refused = ensure({ containers: [db('running', password), cache] });
-  await expect(refused).rejects.toMatchObject({ kind: 'precondition' });
-  await expect(refused).rejects.not.toThrow(password);
-});
+test.each(["it's $5", 'ends with \\'])(
+  'the password %j is rejected because it cannot be quoted in an env file',
+  async (password) => {
+    const refused = ensure({ containers: [db('running', password), cache] });
+    await expect(refused).rejects.toMatchObject({ kind: 'precondition' });
+    await expect(refused).rejects.not.toThrow(password);
+  },
+);

@@ -25,7 +25,7 @@ afterAll(async () => {
   rmSync(cwd, { recursive: true });
 });
 
-test('members on three hosts are one cluster of each kind, and any host may be lost', patient, async () => {
+test('members on three hosts form one cluster per system and tolerate the loss of any host', patient, async () => {
   const { verdict, clusters, hosts, etcd } = await report(
     '--wait',
     ...['a', 'b', 'c'].flatMap((name) => ['--host', `ssh://${name}-direct`]),
@@ -35,12 +35,12 @@ test('members on three hosts are one cluster of each kind, and any host may be l
   expect(hosts).toEqual(['a', 'b', 'c'].map((name) => ({ name, state: 'connected', containers: 4, mayLose: true })));
 });
 
-test('what happened before is told of each member, with its host once', async () => {
+test('past events are listed for each member, with its host shown once', async () => {
   const { stdout } = await run('events');
   for (const host of ['a', 'b', 'c']) expect(stdout).toContain(` etcd@${host} started`);
 });
 
-test('logs come from each host, or from one; Compose takes one host', async () => {
+test('logs come from all hosts or from one, and Compose commands accept only one host', async () => {
   const sources = async (service: string) =>
     (await run('logs', service, '--tail', '1', '--no-follow')).stdout.match(/^\S+/gm)?.sort();
   expect(await sources('redis')).toEqual(['redis@a', 'redis@b', 'redis@c']);
@@ -52,7 +52,7 @@ test('logs come from each host, or from one; Compose takes one host', async () =
 });
 
 test(
-  'on the screen a host goes and comes back, with what happened meanwhile; a shell opens on the right one',
+  'the screen shows a host disconnecting and returning with its changes, and a shell opens on the right host',
   patient,
   async () => {
     const { b, c } = site.servers;
@@ -83,15 +83,19 @@ test(
   },
 );
 
-test('a host that is silent from the start is named, and the others are watched', patient, async () => {
-  site.servers.c.wire.set('silent');
-  onTestFinished(() => site.servers.c.wire.set('up'));
-  const { verdict, containers } = await report();
-  expect(containers).toHaveLength(8);
-  expect(verdict.reasons.map(({ text }) => text).join('\n')).toContain('host c has not answered');
-});
+test(
+  'a host that is unresponsive from the start is reported, and the others are still monitored',
+  patient,
+  async () => {
+    site.servers.c.wire.set('silent');
+    onTestFinished(() => site.servers.c.wire.set('up'));
+    const { verdict, containers } = await report();
+    expect(containers).toHaveLength(8);
+    expect(verdict.reasons.map(({ text }) => text).join('\n')).toContain('host c has not answered');
+  },
+);
 
-test("the host of Patroni's leader is cut off: measured, and healed", patient, async () => {
+test("a drill that cuts off the host of Patroni's leader is measured and healed", patient, async () => {
   const host = (await report('--wait')).patroni?.leader?.at(-1) as Name;
   const { code, stdout } = await run('drill', `host-cut:${host}`, '--yes-remote', '--json');
   const { systems, healed, why } = JSON.parse(stdout) as DrillReport;
@@ -109,7 +113,7 @@ test("the host of Patroni's leader is cut off: measured, and healed", patient, a
   );
 });
 
-test('killed while a host is cut off, its firewall is put right all the same', patient, async () => {
+test("a host's firewall is restored even if paws-top is killed while the host is cut off", patient, async () => {
   const host = (await report('--wait')).patroni?.leader?.at(-1) as Name;
   const isCut = '{ iptables-nft-save; iptables-legacy-save; } | grep PAWS-TOP-HOST';
   const drill = run('drill', `host-cut:${host}`, '--yes-remote');

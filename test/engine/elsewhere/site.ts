@@ -13,16 +13,16 @@ import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../..
 
 const images = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}:latest`);
 
-/** The way from the desk to a server's sshd. */
+/** A controllable network link from the workstation (`desk`) to a server's sshd. */
 export type Wire = {
   roundTripMs: number;
-  /** `silent`: nothing arrives, as with a pulled cable. `reset`: connections end. */
+  /** `silent` delivers nothing, like a pulled cable; `reset` closes all connections. */
   set(state: 'up' | 'silent' | 'reset'): void;
 };
 
 export type Server = Machine & { readonly address: string; readonly wire: Wire };
 
-/** A desk without an engine, and servers with Docker that it knows as `ssh NAME`, and without the wire as `ssh NAME-direct`. */
+/** A workstation without an engine, and Docker servers reachable as `ssh NAME` or, bypassing the link, `ssh NAME-direct`. */
 export type Site<Name extends string> = {
   readonly desk: Machine;
   readonly servers: Readonly<Record<Name, Server>>;
@@ -64,7 +64,7 @@ export async function createSite<Name extends string>(prefix: string, names: rea
   };
 }
 
-/** Here, since machines reach no package. */
+/** Builds the images on the host, because the test machines cannot download packages. */
 async function buildImages(): Promise<void> {
   const { env } = process;
   const { engine, cli } = await ensureEngine({ host: null, env, install: true, say: () => {}, connect: connectEngine });
@@ -78,7 +78,7 @@ async function buildImages(): Promise<void> {
   engine.close();
 }
 
-/** A relay, since not every kernel has netem. */
+/** Simulates the link with a TCP relay, because not every kernel has netem. */
 async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: number }> {
   const sockets = new Set<Socket>();
   let state = 'up';
@@ -109,7 +109,7 @@ async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: 
   return { wire, port: (server.address() as AddressInfo).port };
 }
 
-/** paws-top in a terminal on that machine. */
+/** Runs paws-top in a terminal on the given machine. */
 export function terminalOn(machine: Machine, args: readonly string[], options: TerminalOptions = {}): PtyTerminal {
   const [command, ...rest] = machine.inside(process.execPath, cli, ...args);
   return openTerminal({ ...options, command, args: rest });

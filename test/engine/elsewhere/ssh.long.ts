@@ -21,7 +21,7 @@ beforeAll(async () => {
   [desk, far] = [site.desk, site.servers.far];
   const { code, stderr } = await desk.cli(['up', 'full', ...overSsh], slow);
   expect(code, stderr).toBe(0);
-  // A key that is of no use without its passphrase, for a host that nobody has seen yet.
+  // Set up a passphrase-protected key, and a host whose host key is not known yet.
   await desk.sh(`cd ~/.ssh; cp id_ed25519 locked; ssh-keygen -qp -N sesame -f locked
     for name in locked new; do printf 'Host %s\\n User ann\\n HostName ${far.address}\\n IdentityFile ~/.ssh/locked\\n IdentitiesOnly yes\\n IdentityAgent none\\n' $name; done >>config
     printf 'Host locked\\n HostKeyAlias far\\nHost behind\\n User ann\\n HostName 127.0.0.1\\n HostKeyAlias far\\n ProxyJump far\\n' >>config`);
@@ -48,20 +48,24 @@ function opened(args: readonly string[]): PtyTerminal {
 const isWell = /● OK .*13 containers/;
 const sshFolders = async (): Promise<string> => desk.sh(`pgrep -ax ssh | grep -o '/[^ ]*paws-ssh-[^/]*' || true`);
 
-test('by --host, DOCKER_HOST, a context and a jump host, members are reached by forwards', patient, async () => {
-  const { etcd } = await well(overSsh);
-  expect(etcd?.members.map(({ via }) => via)).toEqual(['ssh', 'ssh', 'ssh']);
-  await well([], { env: { DOCKER_HOST: 'ssh://ann@far-direct:22/var/run/docker.sock' } });
-  await desk.run('docker', 'context', 'create', 'there', '--docker', 'host=ssh://behind');
-  await well([], { env: { DOCKER_CONTEXT: 'there' } });
-});
+test(
+  'members are reached through ssh forwards with --host, DOCKER_HOST, a context and a jump host',
+  patient,
+  async () => {
+    const { etcd } = await well(overSsh);
+    expect(etcd?.members.map(({ via }) => via)).toEqual(['ssh', 'ssh', 'ssh']);
+    await well([], { env: { DOCKER_HOST: 'ssh://ann@far-direct:22/var/run/docker.sock' } });
+    await desk.run('docker', 'context', 'create', 'there', '--docker', 'host=ssh://behind');
+    await well([], { env: { DOCKER_CONTEXT: 'there' } });
+  },
+);
 
 test.each([
   ['ssh://new', 'its host key is unknown; run "ssh new" once'],
   ['ssh://ann@locked:22', '"ssh -l ann -p 22 locked" is not let in; a key with a passphrase needs "ssh-add"'],
   ['ssh://far-direct:23', 'Connection refused'],
   ['ssh://far/run/nothing.sock', 'no engine runs'],
-])('without a terminal %s is refused in words, however it is named', async (host, words) => {
+])('without a terminal, %s fails with a clear message, from both --host and DOCKER_HOST', async (host, words) => {
   for (const [args, env] of [
     [['--host', host], {}],
     [[], { DOCKER_HOST: host }],
@@ -72,7 +76,7 @@ test.each([
 });
 
 test(
-  'host key and passphrase are asked for before the screen; logs and a console take the same ssh',
+  'host key and passphrase prompts come before the screen, and logs and the console reuse the login',
   patient,
   async () => {
     const terminal = opened(['--host', 'ssh://new']);
@@ -101,7 +105,7 @@ test(
 );
 
 test.each(['silent', 'reset', 'killed'] as const)(
-  'a line that is %s is a lost engine, and no stack that is down',
+  'an ssh connection that is %s is reported as a lost engine, not as a stack that is down',
   patient,
   async (how) => {
     const terminal = opened(overSsh);
@@ -121,7 +125,7 @@ test.each(['silent', 'reset', 'killed'] as const)(
   },
 );
 
-test('200 ms away a healthy stack is ok at the first look', async () => {
+test('with 200 ms of latency, a healthy stack is reported as ok on the first check', async () => {
   far.wire.roundTripMs = 200;
   onTestFinished(() => {
     far.wire.roundTripMs = 0;
@@ -131,7 +135,7 @@ test('200 ms away a healthy stack is ok at the first look', async () => {
 });
 
 test(
-  'a forwarded socket shows the members behind it, not who listens here, and has a name to type',
+  'a forwarded socket shows the remote members rather than local listeners, and drills require the host name',
   patient,
   async () => {
     await desk.dockerd(['paws-top/etcd:latest']);
@@ -140,7 +144,7 @@ test(
     onTestFinished(async () => void (await desk.sh('hostname desk; pkill -x ssh; docker rm -f unrelated')));
     await desk.until('[ -S /run/far.sock ] && : </dev/tcp/127.0.0.1/2379');
     const forwarded = ['--host', '/run/far.sock'];
-    // Also where both machines have the same name.
+    // This must also work if both machines have the same host name.
     for (const name of ['desk', 'far']) {
       await desk.run('hostname', name);
       const { etcd } = await well(forwarded);
@@ -154,7 +158,7 @@ test(
   },
 );
 
-test('up over TLS finds the images that are there', patient, async () => {
+test('up over TLS reuses the existing images', patient, async () => {
   const { 'ca.pem': ca, 'node.pem': cert, 'node.key': key } = certificatesFor('far');
   const write = `mkdir -p /srv/tls; cd /srv/tls; echo '${ca}' >ca.pem; echo '${cert}' >cert.pem; echo '${key}' >key.pem`;
   await far.sh(write);
@@ -173,7 +177,7 @@ test('up over TLS finds the images that are there', patient, async () => {
   expect(stderr).not.toContain('building');
 });
 
-test('a leader is killed and a master isolated: measured, and healed', patient, async () => {
+test('killing a leader and isolating a master over ssh are measured and healed', patient, async () => {
   await desk.sh(`echo 'steps: [{ break: isolate, target: redis.master }]' >/srv/isolate.yaml`);
   for (const what of [['patroni-leader-kill'], ['--file', '/srv/isolate.yaml']]) {
     await well(overSsh);
@@ -199,16 +203,20 @@ async function pausing(host: string): Promise<PtyTerminal> {
 const paused = (): Promise<string> => far.run('docker', 'ps', '--quiet', '--filter', 'status=paused');
 const untilPaused = (): Promise<string> => eventually(async () => (await paused()) || null, 90_000);
 
-test('killed during a drill, its fault is undone over the login that only a passphrase opens', patient, async () => {
-  await well(overSsh);
-  const terminal = await pausing('ssh://locked');
-  await terminal.waitFor(/Enter passphrase/, 30_000);
-  terminal.press('sesame\r');
-  await untilPaused();
-  await desk.sh(`pkill -9 --oldest -f '^paws-top|dist/cli[.]js'`);
-  await eventually(async () => expect(await paused()).toBe(''), 60_000);
-  await desk.until('! pgrep -x ssh', 90);
-});
+test(
+  'if paws-top is killed during a drill, the fault is undone over the existing passphrase-protected login',
+  patient,
+  async () => {
+    await well(overSsh);
+    const terminal = await pausing('ssh://locked');
+    await terminal.waitFor(/Enter passphrase/, 30_000);
+    terminal.press('sesame\r');
+    await untilPaused();
+    await desk.sh(`pkill -9 --oldest -f '^paws-top|dist/cli[.]js'`);
+    await eventually(async () => expect(await paused()).toBe(''), 60_000);
+    await desk.until('! pgrep -x ssh', 90);
+  },
+);
 
 test('Ctrl+C during a drill leaves ssh alive until the fault is undone', patient, async () => {
   await well(overSsh);
@@ -219,11 +227,15 @@ test('Ctrl+C during a drill leaves ssh alive until the fault is undone', patient
   expect(await paused()).toBe('');
 });
 
-test('down leaves nothing there, and the passwords of a stack of that name here', patient, async () => {
-  const own = secretsFile(process.env, project);
-  await desk.run('touch', own);
-  const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
-  expect(code, stderr).toBe(0);
-  expect(await far.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
-  expect(await desk.sh(`ls ${own.replace('.env', '*.env')}`)).toBe(own);
-});
+test(
+  'down removes everything on the remote engine but keeps the passwords of a local stack with the same name',
+  patient,
+  async () => {
+    const own = secretsFile(process.env, project);
+    await desk.run('touch', own);
+    const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
+    expect(code, stderr).toBe(0);
+    expect(await far.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
+    expect(await desk.sh(`ls ${own.replace('.env', '*.env')}`)).toBe(own);
+  },
+);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 
-/** A real sshd on the loopback, with keys of its own. With `env`, `address` logs in to it. The caller stops it. */
+/** Starts a real sshd on loopback with its own keys. Use `env` to log in to `address`. The caller must stop it. */
 export async function startSshd() {
   await ensureDebianPackages('openssh-server', 'openssh-client');
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-sshd-'));
@@ -14,7 +14,7 @@ export async function startSshd() {
   const port = await freePort();
   for (const key of ['host', 'user']) execFileSync('ssh-keygen', ['-qt', 'ed25519', '-N', '', '-f', file(key)]);
   writeFileSync(file('known_hosts'), `[127.0.0.1]:${port} ${readFileSync(file('host.pub'))}`);
-  // ssh takes the home directory from the password file, so a wrapper keeps it away from the user's own configuration.
+  // ssh takes the home directory from the passwd file, so a wrapper script keeps it from using the user's own config.
   const options = `-F /dev/null -i ${file('user')} -o IdentitiesOnly=yes -o UserKnownHostsFile=${file('known_hosts')}`;
   writeFileSync(file('ssh'), `#!/bin/sh\nexec /usr/bin/ssh ${options} "$@"\n`, { mode: 0o755 });
   const settings = [

@@ -1,6 +1,6 @@
 import type { Server } from './site.ts';
 
-/** The same compose file on each host, as people do it: etcd and Patroni publish ports, Redis and Sentinel use the host's network. */
+/** Deploys one typical compose file per host: etcd and Patroni publish ports, Redis and Sentinel use the host network. */
 export async function deploy(servers: readonly Server[]): Promise<void> {
   const master = servers[0]?.address;
   const up = ({ name, address, sh }: Server): Promise<string> => {

@@ -6,13 +6,13 @@ import { connectEngine } from '../../../source/engine/connect.ts';
 import { type RawInspect, toDetails } from '../../../source/engine/details.ts';
 import { toEvent } from '../../../source/engine/events.ts';
 import { httpEngine, standard } from '../http-engine.ts';
-// Recorded from Podman without systemd; `restarted` is of 4.3, checked once by hand before its restart.
+// Recorded from Podman without systemd. `restarted` is from 4.3, with one manual health check before its restart.
 import answers from './answers.json' with { type: 'json' };
 
 const { restarted, events } = answers;
 const read = (event: object) => toEvent(JSON.stringify(event), () => 'redis3');
 
-test('a container that nobody checks has no health, instead of starting for ever', () => {
+test('a container whose health checks never run has no health status instead of starting forever', () => {
   const now = vi.spyOn(Date, 'now');
   onTestFinished(() => now.mockRestore());
   const healthAfter = (ms: number, raw: RawInspect) => {
@@ -26,7 +26,7 @@ test('a container that nobody checks has no health, instead of starting for ever
   expect(healthAfter(13_000, { ...restarted, HostnamePath: '/var/lib/docker/containers/a/hostname' })).toBe('starting');
 });
 
-test('a container is put back on its network with the address that it had', async () => {
+test('a container is reconnected to its network with its previous address', async () => {
   let asked: unknown;
   const { address } = await httpEngine({
     ...standard,
@@ -42,7 +42,7 @@ test('a container is put back on its network with the address that it had', asyn
   expect(asked).toMatchObject({ EndpointConfig: { IPAMConfig: { IPv4Address: '172.28.3.3' }, Aliases: ['redis3'] } });
 });
 
-test('4.3 is rootless without saying so among its security options', async () => {
+test('Podman 4.3 is detected as rootless although its security options omit it', async () => {
   const info = { Name: 'box', Rootless: true, SecurityOptions: ['name=seccomp,profile=default'] };
   const engine = await connectEngine({ host: (await httpEngine({ ...standard, '/info': info })).address, env: {} });
   onTestFinished(engine.close);
@@ -50,7 +50,7 @@ test('4.3 is rootless without saying so among its security options', async () =>
 });
 
 test.each(['localhost', 'docker.io'])(
-  'an image under %s is the one that was asked for, and is not built again',
+  'an image with the prefix %s matches the requested name and is not rebuilt',
   async (prefix) => {
     const name = 'paws-top/etcd:latest';
     const stdout = JSON.stringify([{ RepoTags: [`${prefix}/${name}`] }]);
@@ -58,7 +58,7 @@ test.each(['localhost', 'docker.io'])(
   },
 );
 
-test('health stands at the top of an event', () => {
+test('the health status is read from the top level of an event', () => {
   expect(read(events['4.3'].health_status)?.action).toBe('health_status: starting');
   expect(read(events['5.4'].health_status)?.action).toBe('health_status: healthy');
 });
@@ -66,7 +66,7 @@ test('health stands at the top of an event', () => {
 test.each([
   ['4.3', undefined],
   ['5.4', 'paws'],
-] as const)('%s tells of a network with the container as the actor', (version, network) => {
+] as const)('Podman %s reports network events with the container as the actor', (version, network) => {
   const { disconnect } = events[version];
   expect(read(disconnect)).toMatchObject({ containerId: disconnect.id, action: 'network-disconnect' });
   expect(read(disconnect)?.attributes.name).toBe(network);

@@ -7,11 +7,11 @@ import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
 const patienceMs = 900_000;
 const packages = ['podman', 'podman-compose', 'netavark', 'aardvark-dns', 'catatonit', 'uidmap', 'nftables', 'passt'];
 
-/** Without systemd, and with a user `dev` beside root. */
+/** Installs Podman without systemd, and adds a non-root user `dev`. */
 async function install(machine: Machine, suite: string): Promise<void> {
   await machine.uplink();
   await machine.install('--target-release', suite, ...packages);
-  // crun refuses a machine that has both versions of cgroups.
+  // Use runc, because crun refuses to run on a machine that has both cgroup versions.
   await machine.sh(`printf '[engine]\\nruntime="runc"\\n' >/etc/containers/containers.conf
     rm "$(command -v docker)" "$(command -v dockerd)"
     useradd --create-home dev
@@ -19,7 +19,7 @@ async function install(machine: Machine, suite: string): Promise<void> {
     mount --mkdir --bind /var/lib/containers/dev ~dev/.local/share/containers
     printf '[storage]\\ndriver="overlay"\\n' >~dev/.config/containers/storage.conf`);
   await ensureImages();
-  // What network faults need is left out, so that Podman has an image to build.
+  // Leave out the nettools image, so that Podman has to build one.
   const wanted = /^(paws-top\/((etcd|patroni|redis|backend):latest|base:trixie)|debian:trixie-slim)$/;
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
   await loadImages(
@@ -28,7 +28,7 @@ async function install(machine: Machine, suite: string): Promise<void> {
   );
 }
 
-/** The whole job on the Podman of a Debian release. */
+/** Defines the end-to-end tests for the Podman version of a Debian release. */
 export function testPodman(version: string, suite: string): void {
   let machine: Machine;
   beforeAll(async () => {
@@ -37,7 +37,7 @@ export function testPodman(version: string, suite: string): void {
   }, patienceMs);
   afterAll(() => machine.end());
 
-  // Root takes the images that dev has built: its own builds raise the limit of open files, which not every host allows.
+  // Root reuses the images built by `dev`, because root builds raise the open file limit, which some hosts forbid.
   describe.each(['dev', 'root'])(`Podman ${version} as %s`, { timeout: patienceMs }, (user) => {
     const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
     const status = async (): Promise<Report> => JSON.parse(await sh('paws-top status --json --wait'));
@@ -58,7 +58,7 @@ export function testPodman(version: string, suite: string): void {
 
     afterAll(() => sh('podman kill --all'));
 
-    test('up ends with a healthy stack, though nobody runs health checks', async () => {
+    test('up results in a healthy stack even though health checks never run', async () => {
       expect(await sh('paws-top up full --install 2>&1')).toContain(`engine: Podman ${version}`);
       const { verdict, containers } = await status();
       expect(verdict).toEqual({ level: 'ok', reasons: [] });
@@ -66,7 +66,7 @@ export function testPodman(version: string, suite: string): void {
     });
 
     test.each(['redis-master-kill', 'patroni-leader-isolate', 'redis-master-partition', 'etcd-leader-kill'])(
-      '%s passes, and everybody keeps their address',
+      '%s passes, and all containers keep their addresses',
       async (drill) => {
         await status();
         const before = await addresses();
@@ -77,12 +77,12 @@ export function testPodman(version: string, suite: string): void {
       },
     );
 
-    test('down leaves nothing', async () => {
+    test('down removes all containers and volumes', async () => {
       await sh('paws-top down --volumes');
       expect(await sh('podman ps -aq; podman volume ls -q')).toBe('');
     });
 
-    test('what podman-compose has started is ok, also seen from the folder of another compose file', async () => {
+    test('a stack started by podman-compose is ok, even from the folder of another compose file', async () => {
       await sh(`mkdir ~/shop ~/other; cd ~/shop; cat >compose.yaml <<'END'${shop}END
         sed s/cache/absent/ compose.yaml >~/other/compose.yaml
         podman-compose --file compose.yaml up --detach`);
@@ -91,12 +91,12 @@ export function testPodman(version: string, suite: string): void {
       expect(redis?.members.map(({ name }) => name)).toEqual(['cache']);
     });
 
-    test('it is drilled too, without a published port', async () => {
+    test('that stack can be drilled without a published port', async () => {
       const report: DrillReport = JSON.parse(await sh('paws-top drill etcd-leader-kill --yes --json'));
       expect(report).toMatchObject({ verdict: 'passed', healed: true });
     });
 
-    test('lines that are stamped with the same second come once each, in their order, across a restart', async () => {
+    test('log lines with the same second as timestamp arrive once each and in sequence across a restart', async () => {
       const text = await sh(`paws-top logs talker --follow --tail 20 >~/log &
         until grep -q 'line 50$' ~/log; do sleep 0.2; done
         podman restart --time 0 shop_talker_1 >/dev/null

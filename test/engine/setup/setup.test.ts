@@ -64,7 +64,7 @@ function put(path: string, text: string, mode = 0o644): string {
   return full;
 }
 
-test('Debian 12 gets Docker of its own and Compose alone from trixie, pinned below everything', () => {
+test('Debian 12 gets its own Docker package and only Compose from trixie, pinned at low priority', () => {
   expect(packagesOf(bookworm)).toEqual(['docker.io', 'ca-certificates', 'docker-compose/trixie']);
   const writes = planInstall(bookworm, everything)?.flatMap((step) =>
     step.actions.filter((action) => 'write' in action),
@@ -78,7 +78,7 @@ test('Debian 12 gets Docker of its own and Compose alone from trixie, pinned bel
   ]);
 });
 
-test('what is needed early is installed first, after the one update, and may fail', () => {
+test('early packages are installed first, after a single update, and may fail', () => {
   const steps = planInstall(bookworm, everything, ['debootstrap']) ?? [];
   const commands = steps.map(({ actions }) => actions.flatMap((action) => ('run' in action ? [action] : [])));
   expect(commands.map((some) => some.map(({ run }) => run[1]))).toEqual([
@@ -89,25 +89,25 @@ test('what is needed early is installed first, after the one update, and may fai
   expect(commands.map((some) => some.at(-1)?.preparing === true)).toEqual([true, false]);
 });
 
-test('Debian 13 and later have all of it, the command line in a package of its own', () => {
+test('Debian 13 and later provide all packages, with the CLI as a separate one', () => {
   const expected = ['docker.io', 'ca-certificates', 'docker-cli', 'docker-compose'];
   expect(packagesOf({ ...bookworm, os: os('debian', '13', 'trixie') })).toEqual(expected);
   expect(packagesOf({ ...bookworm, os: os('debian', '', 'forky') })).toEqual(expected);
 });
 
-test('Ubuntu and what is like it take Compose under Ubuntu’s name', () => {
+test("Ubuntu and its derivatives use Ubuntu's package name for Compose", () => {
   const expected = ['docker.io', 'ca-certificates', 'docker-compose-v2'];
   expect(packagesOf({ ...bookworm, os: os('ubuntu', '24.04', 'noble', ['debian']) })).toEqual(expected);
   expect(packagesOf({ ...bookworm, os: os('linuxmint', '22', 'noble', ['ubuntu', 'debian']) })).toEqual(expected);
 });
 
-test('a Docker without Compose gets only Compose, Docker’s own packages their plugin', () => {
+test('an existing Docker gets only Compose, as the plugin package for Docker CE', () => {
   const docker = { ...bookworm, has: { ...bookworm.has, dockerd: true, docker: true } };
   expect(packagesOf(docker, onlyCompose)).toEqual(['docker-compose/trixie']);
   expect(packagesOf({ ...docker, dockerCe: true }, onlyCompose)).toEqual(['docker-compose-plugin']);
 });
 
-test('a source for trixie that is already there is used as it is', () => {
+test('an existing trixie source is reused', () => {
   const trixie = { path: '/etc/apt/sources.list', text: 'deb http://mirror.example/debian trixie main contrib\n' };
   const plan = planInstall({ ...bookworm, aptSources: [...bookworm.aptSources, trixie] }, onlyCompose);
   const written = plan?.flatMap((step) => step.actions.flatMap((action) => ('write' in action ? action.write : [])));
@@ -123,7 +123,7 @@ test.each([
   expect(planInstall(machine, everything)).toBeNull();
 });
 
-test('one-line sources are understood, disabled and source packages are not taken for a model', () => {
+test('one-line sources are parsed, and disabled or deb-src entries are not used as the template', () => {
   const text = `# deb http://old.example/debian bookworm main
 deb-src http://mirror.example/debian bookworm main
 deb [signed-by=/k.gpg] https://mirror.example/debian bookworm main non-free # ours
@@ -136,7 +136,7 @@ deb [signed-by=/k.gpg] https://mirror.example/debian bookworm main non-free # ou
   expect(trixieSource([disabled])).toBeNull();
 });
 
-test('the mirror is the one of the main archive, not of security updates', () => {
+test('the mirror is taken from the main archive, not from security updates', () => {
   const [main = '', security = ''] = sources.split('\n\n');
   expect(debianMirror([{ path: 'a.sources', text: `${security}\n\n${main}` }])).toBe('http://mirror.example/debian');
   expect(debianMirror([{ path: 'a.sources', text: security }])).toBeNull();
@@ -162,12 +162,12 @@ test.each([
   ['macOS', { ...bookworm, platform: 'darwin' as const }, ['brew install --cask docker']],
   ['Windows', { ...bookworm, platform: 'win32' as const }, ['wsl --install']],
   ['an unknown Linux', { ...bookworm, os: os('nixos', '', ''), has: { ...bookworm.has, apt: false } }, ['--host']],
-])('%s is told exact commands', (_, machine, commands) => {
+])('%s gets the exact commands to run', (_, machine, commands) => {
   const text = advice(machine, everything);
   for (const command of commands) expect(text).toContain(command);
 });
 
-test('this machine is read from its files', () => {
+test("the machine's properties are read from its files", () => {
   put('etc/os-release', 'ID=debian\nVERSION_ID="12"\nVERSION_CODENAME=bookworm\n');
   put('etc/apt/sources.list.d/debian.sources', sources);
   put('etc/apt/sources.list.d/notes.txt', 'no source');
@@ -178,7 +178,7 @@ test('this machine is read from its files', () => {
   expect(machine.aptSources).toEqual([{ path: '/etc/apt/sources.list.d/debian.sources', text: sources }]);
 });
 
-test('leftovers of an engine that was ended at once are removed, those of a living one stay', async () => {
+test('files left by a killed engine are removed, but those of a running process are kept', async () => {
   put('proc/41/stat', '41 (bash) S 1 41 41 0 -1\n');
   put('proc/42/stat', '42 (containerd) S 1 42 42 0 -1\n');
   const foreign = put('var/run/docker.pid', '41');
@@ -187,13 +187,13 @@ test('leftovers of an engine that was ended at once are removed, those of a livi
   expect(existsSync(living)).toBe(true);
 });
 
-test('a dockerd that has ended and was not waited for yet is none', async () => {
+test('a zombie dockerd does not count as running', async () => {
   put('proc/42/stat', '42 (dockerd) Z 1 42 42 0 -1\n');
   const path = put('var/run/docker.pid', '42');
   expect(await clearLeftovers(root)).toEqual([path]);
 });
 
-test('a containerd socket that nobody serves is removed, one that is served stays', async () => {
+test('a containerd socket is removed only if nothing listens on it', async () => {
   const path = join(root, 'run/containerd/containerd.sock');
   mkdirSync(dirname(path), { recursive: true });
   const server = createServer().listen(path);
@@ -204,7 +204,7 @@ test('a containerd socket that nobody serves is removed, one that is served stay
   expect(await clearLeftovers(root)).toEqual([path]);
 });
 
-test('the folder of a container that had no process yet is removed, and no other', async () => {
+test('only the task folder of a container that had no process yet is removed', async () => {
   const tasks = 'var/run/docker/containerd/daemon/io.containerd.runtime.v2.task/moby';
   put(`${tasks}/starting/config.json`, '{}');
   mkdirSync(join(root, tasks, 'starting/rootfs'));
@@ -222,13 +222,13 @@ const daemon = (script: string) => {
   return { run: createRun(env), env, systemd: false, root, say: () => {} };
 };
 
-test('dockerd is started by hand and awaited', async () => {
+test('dockerd is spawned directly and awaited', async () => {
   const mark = join(root, 'started');
   await startDaemon({ ...daemon(`touch ${mark}`), answers: async () => existsSync(mark) });
   expect(existsSync(mark)).toBe(true);
 });
 
-test('a dockerd that holds ports of a container that is gone is started once more, and only once', async () => {
+test('a dockerd that holds the ports of a stale container is restarted exactly once', async () => {
   const started = join(root, 'started');
   const pids = () => (existsSync(started) ? readFileSync(started, 'utf8').trim().split('\n').map(Number) : []);
   const lives = (pid: number) => existsSync(`/proc/${pid}`);
@@ -239,7 +239,7 @@ test('a dockerd that holds ports of a container that is gone is started once mor
   process.kill(second);
 });
 
-test('a dockerd that is to be started once more and does not end is given up', async () => {
+test('the restart times out if dockerd does not exit', async () => {
   const started = join(root, 'started');
   const options = daemon(
     `trap '' TERM; echo "Removing stale endpoint x"; echo $$ > ${started}; while :; do sleep 0.1; done`,
@@ -249,14 +249,14 @@ test('a dockerd that is to be started once more and does not end is given up', a
   process.kill(Number(readFileSync(started, 'utf8')), 'SIGKILL');
 });
 
-test('a dockerd that ends at once is an error with its last words', async () => {
+test('if dockerd exits immediately, the error includes its last log lines', async () => {
   const options = daemon('echo "no space left on device" >&2; exit 1');
   const failure = await startDaemon({ ...options, answers: async () => false }).catch((error: unknown) => error);
   expect(failure).toMatchObject({ kind: 'no-engine' });
   expect(String(failure)).toMatch(/dockerd did not start.*\n.*no space left on device/);
 });
 
-test('a dockerd that never answers is given up', async () => {
+test('waiting for a dockerd that never responds times out', async () => {
   put('proc/77/stat', '77 (dockerd) S 1 77 77 0 -1\n');
   const said: string[] = [];
   const options = { ...daemon('exit 0'), say: (line: string) => said.push(line), deadlineMs: 50 };
@@ -269,7 +269,7 @@ const engine = { clientEnvironment: () => clientEnvironment(place, null), close:
 const unanswered = async (): Promise<Engine> => {
   throw new StackError('no-engine', 'no container engine answers');
 };
-/** Programs that all succeed; Compose is there once something was installed. */
+/** Fake programs that all succeed. Compose is available only after an installation. */
 function programs(): { run: Run; ran: string[] } {
   const ran: string[] = [];
   const run: Run = async (argv) => {
@@ -282,7 +282,7 @@ function programs(): { run: Run; ran: string[] } {
 }
 const trixie: Machine = { ...bookworm, os: os('debian', '13', 'trixie') };
 
-test('nothing installed: packages are installed, the daemon is started, and it is said', async () => {
+test('on a machine without an engine, packages are installed, the daemon is started, and progress is printed', async () => {
   const { run, ran } = programs();
   let started = false;
   const said: string[] = [];
@@ -309,7 +309,7 @@ test.each([
   ['dpkg --configure -a', 'going on'],
   ['apt-get update', 'going on'],
   ['apt-get install', /`apt-get install .*failed:\nlocked$/],
-])('where `%s` fails, only the installation decides', async (failing, expected) => {
+])('if `%s` fails, setup fails only if that was the installation itself', async (failing, expected) => {
   const { run, ran } = programs();
   const said: string[] = [];
   const setup = ensureEngine({
@@ -345,7 +345,7 @@ test.each([
   expect(ran.filter((line) => !line.includes('version'))).toEqual([]);
 });
 
-test('children talk to the engine that was found', async () => {
+test('subprocesses are pointed at the engine that was found', async () => {
   const seen: unknown[] = [];
   const run: Run = async (argv, options) => {
     seen.push([argv[0], options?.env?.DOCKER_HOST]);
@@ -360,13 +360,13 @@ test('children talk to the engine that was found', async () => {
   ]);
 });
 
-test('folders of daemons are added to PATH once', () => {
+test('system folders are added to PATH without duplicates', () => {
   const path = withSystemPath({ PATH: '/usr/sbin:/mine' }).PATH?.split(':') ?? [];
   expect(path.slice(0, 2)).toEqual(['/usr/sbin', '/mine']);
   expect(path.filter((folder) => folder === '/usr/sbin')).toHaveLength(1);
 });
 
-test('programs end as results: output, no such program, deadline', async () => {
+test('output, a missing program and a timeout are all returned as results', async () => {
   const run = createRun({ PATH: process.env.PATH, WORD: 'seen' });
   const lines: string[] = [];
   const result = await run(['sh', '-c', 'echo $WORD $EXTRA; echo two >&2; exit 3'], {
@@ -379,7 +379,7 @@ test('programs end as results: output, no such program, deadline', async () => {
   expect((await run(['sleep', '5'], { timeoutMs: 50 })).exitCode).toBe(124);
 });
 
-test('a program’s child that keeps its output open holds nobody up', async () => {
+test('a grandchild process that keeps the output open does not block the call', async () => {
   const stays = ['sh', '-c', 'echo up; sleep 30 & wait'];
   const began = performance.now();
   expect(await createRun(process.env)(stays, { timeoutMs: 1_000 })).toMatchObject({ exitCode: 124, stdout: 'up' });
@@ -390,7 +390,7 @@ test('a program’s child that keeps its output open holds nobody up', async () 
   within(performance.now() - began, 15_000);
 });
 
-test('an aborted program is told to stop and the call throws', async () => {
+test('aborting terminates the program and makes the call throw', async () => {
   const controller = new AbortController();
   const pidFile = join(root, 'pid');
   const running = createRun(process.env)(['sh', '-c', `echo $$ > ${pidFile}; echo up; exec sleep 30`], {

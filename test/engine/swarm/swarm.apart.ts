@@ -5,7 +5,7 @@ import { type Machine, plainShell } from '../../helpers/machine.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { createSite, type Server, type Site } from '../elsewhere/site.ts';
 
-// Node a manages, and has the first and third member of each system; b has the second.
+// Node a is the manager and runs the first and third member of each system; node b runs the second.
 let site: Site<'a' | 'b'>;
 let a: Server;
 let b: Server;
@@ -20,7 +20,7 @@ const status = async (machine: Machine, flags = ''): Promise<Report> =>
 const reasons = async (machine: Machine): Promise<string[]> =>
   (await status(machine)).verdict.reasons.map(({ text }) => text);
 
-/** paws-top on the manager, until the test ends. */
+/** Runs paws-top on the manager until the test ends. */
 function onManager(args: string) {
   const [command, ...rest] = a.inside(...plainShell(`exec paws-top ${args}`));
   const terminal = openTerminal({ command, args: rest, columns: 160, rows: 200 });
@@ -35,7 +35,7 @@ beforeAll(async () => {
   site = await createSite('10.244.1', ['a', 'b']);
   ({ desk } = site);
   ({ a, b } = site.servers);
-  // As any network has it: a resolver that says at once that it does not know a dead member's name.
+  // Like a real network, provide a resolver that immediately rejects the name of a dead member.
   await a.install('dnsmasq-base');
   await a.sh(`dnsmasq --no-resolv --address=/#/ --bind-interfaces --listen-address ${a.address}`);
   for (const node of [a, b]) await node.sh(`rm /etc/resolv.conf; echo nameserver ${a.address} >/etc/resolv.conf`);
@@ -45,7 +45,7 @@ beforeAll(async () => {
 afterAll(() => site.end());
 
 describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
-  test('up --swarm copies the image that a node lacks, and ends when all is well', async () => {
+  test('up --swarm copies a missing image to a node and finishes when the stack is healthy', async () => {
     await b.sh('docker image rm paws-top/redis');
     const said = await sh(desk, `paws-top up --swarm ${both} 2>&1`);
     expect(said).toMatch(/1 image to b.*nodes: a, b, a.*the stack is ok/s);
@@ -65,17 +65,17 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
     ]);
   });
 
-  test('a worker says that it does not see everything', async () => {
+  test('a worker node reports that its view is incomplete', async () => {
     expect(await reasons(b)).toContainEqual(expect.stringContaining('this node is a worker; name a manager'));
   });
 
-  test('Compose keeps off it, and data is not removed by halves', async () => {
+  test('Compose commands refuse a swarm stack, and volumes are not removed from only some nodes', async () => {
     await expect(sh(a, 'paws-top up')).rejects.toThrow('add --swarm');
     await expect(sh(a, 'paws-top down --volumes')).rejects.toThrow('add --swarm');
     await expect(sh(a, 'paws-top down --swarm --volumes')).rejects.toThrow('there is data on b too');
   });
 
-  test('a task that is killed on the other node is told as that, and its successor as the same member', async () => {
+  test('a task killed on the other node is reported as killed, and its replacement as the same member', async () => {
     const [events, logs] = [onManager('events --follow'), onManager('logs redis2 --follow --tail 1')];
     await Promise.all([events.waitFor(/watching paws/, 60_000), logs.waitFor(/redis2 \|/, 60_000)]);
     await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
@@ -86,7 +86,7 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
   });
 
   test.each(['redis-master-kill', 'patroni-leader-kill', 'redis-master-partition'])(
-    '%s is healed, with no container started beside those of Swarm',
+    '%s is healed without starting containers in addition to those of Swarm',
     async (drill) => {
       await status(a, '--wait');
       const report: DrillReport = JSON.parse(
@@ -97,14 +97,14 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
     },
   );
 
-  test('a switchover needs no engine but that of the manager', async () => {
+  test("a switchover needs only the manager's engine", async () => {
     await status(a, '--wait');
     expect(JSON.parse(await sh(a, 'paws-top drill patroni-switchover --yes --json'))).toMatchObject({
       verdict: 'passed',
     });
   });
 
-  test('a node whose cable is pulled is named as the reason', async () => {
+  test('a node whose network link is down is named as the reason', async () => {
     await b.sh('ip link set eth0 down');
     await expect.poll(() => reasons(a), soon).toContainEqual(expect.stringMatching(/^node b is down/));
     await b.sh('ip link set eth0 up');
@@ -131,7 +131,7 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
   });
 });
 
-test('replicas with a secret and a config are reached on both nodes, and keep their names when they move', async () => {
+test('replicas with a secret and a config are reachable on both nodes and keep their names when they move', async () => {
   await a.sh(`printf hidden1 | docker secret create word -; echo port 7000 | docker config create cache.conf -
     docker network create --driver overlay shop
     docker service create --detach --name cache --replicas 2 --endpoint-mode dnsrr --network shop --secret word \\

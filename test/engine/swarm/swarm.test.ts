@@ -5,7 +5,7 @@ import { changes } from '../../../source/engine/swarm/events.ts';
 import type { Node, Task } from '../../../source/engine/swarm/manager.ts';
 import { slotsOf } from '../../../source/engine/swarm/slots.ts';
 import { httpEngine, standard } from '../http-engine.ts';
-// Recorded from Docker 20.10 and shortened: a task that was killed, and its successor.
+// Recorded from Docker 20.10 and shortened: a killed task and its replacement.
 import answers from './answers.json' with { type: 'json' };
 
 const [killed, successor] = answers.tasks as unknown as [Task, Task];
@@ -16,7 +16,7 @@ const as = (task: Task, status: Partial<Task['Status']>): Task => ({ ...task, St
 const slots = (tasks: readonly Task[], on = node) => slotsOf([], { ...answers, tasks, nodes: [on], images: {} }, null);
 const containers = (...given: Parameters<typeof slots>) => slots(...given).map(({ details }) => details.container);
 
-/** A manager that has the containers of `own`; `posts` is what it was told to do. */
+/** Connects to a fake manager whose node runs the containers of `own`. `posts` records its POST requests. */
 async function connected(tasks: readonly Task[], own: readonly Task[] = []) {
   const inspected = own.map((task) => ({
     Id: idOf(task),
@@ -43,13 +43,13 @@ async function connected(tasks: readonly Task[], own: readonly Task[] = []) {
   return { engine, posts, routes };
 }
 
-test('a slot is its newest task, in whatever order they are listed', () => {
+test('a slot shows its newest task, regardless of the order of the list', () => {
   const expected = [{ name, id: idOf(successor), service: 'redis1', project: 'paws', host: 'a', state: 'running' }];
   expect(containers([killed, successor])).toMatchObject(expected);
   expect(containers([successor, killed])).toMatchObject(expected);
 });
 
-test('a death is told, then nothing until the successor starts', () => {
+test("a task's exit is reported, and then nothing until its replacement starts", () => {
   const [alive, dead] = [slots([as(killed, { State: 'running' })]), slots([killed])];
   const waiting = slots([killed, as(successor, { State: 'ready' })]);
   expect(changes(alive, dead, 0)).toMatchObject([{ name, action: 'die', attributes: { exitCode: '137' } }]);
@@ -64,18 +64,18 @@ test.each([
   ['no suitable node (1 node not available)', { Spec: { Availability: 'drain' } }, 'node a is drained'],
   ['no suitable node (1 node not available)', { Status: { State: 'down' } }, 'node a is down'],
   ['No such image: cache', {}, 'Swarm cannot start a task: No such image: cache'],
-])('why no successor starts is said: %s', (Err, change, text) => {
+])('the reason why no replacement starts is reported: %s', (Err, change, text) => {
   const waiting = as(successor, { State: 'pending', Err, ContainerStatus: {} });
   expect(containers([killed, waiting], { ...node, ...change })[0]?.notice?.text).toContain(text);
 });
 
-test('templates are filled in as the node does it', () => {
+test('templates are expanded as on the node', () => {
   const ContainerSpec = { Image: 'db', Hostname: 'db{{.Task.Slot}}', Env: ['AT={{ .Node.Hostname }} {{.No.Such}}'] };
   const [slot] = slots([{ ...successor, Spec: { ContainerSpec } }]);
   expect(slot?.details).toMatchObject({ hostname: 'db1', env: { AT: 'a {{.No.Such}}' } });
 });
 
-test('the container of a task is never started again, and one that was replaced is gone', async () => {
+test("a task's container is never restarted, and a replaced one is reported as gone", async () => {
   const { engine, posts } = await connected([killed, successor], [killed, successor]);
   expect(await engine.inspect(idOf(killed))).toBeNull();
   await engine.control.start(name);
@@ -84,7 +84,7 @@ test('the container of a task is never started again, and one that was replaced 
   expect(posts).toEqual([`/containers/${idOf(successor)}/stop`]);
 });
 
-test('what could not be done, or not be undone, is refused with the reason', async () => {
+test('an action that cannot be performed or undone is refused with the reason', async () => {
   const far = await connected([successor]);
   await expect(far.engine.control.kill(name)).rejects.toThrow('--host ssh://a');
   const once = await connected(
@@ -97,7 +97,7 @@ test('what could not be done, or not be undone, is refused with the reason', asy
   await expect(over.engine.control.start(name)).rejects.toThrow('docker service update --force paws_redis1');
 });
 
-test('without a manager that answers, the tasks stay as they were last known, and say so', async () => {
+test('if no manager responds, tasks keep their last known state and get a notice', async () => {
   const { engine, routes } = await connected([successor]);
   await engine.list();
   routes['/tasks'] = (_: unknown, response: ServerResponse) => response.writeHead(500).end('{"message":"no leader"}');

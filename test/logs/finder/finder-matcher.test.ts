@@ -6,7 +6,7 @@ import { createMatcher } from '../../../source/logs/finder/finder-matcher.ts';
 
 const bomb = `${'a'.repeat(40)}b`;
 
-test('it tells of every text whether it matches, batch after batch', async () => {
+test('the matcher returns a result for every text across consecutive batches', async () => {
   const matcher = createMatcher('warn|\\d$');
   try {
     const [first, none, second] = await Promise.all([
@@ -22,13 +22,13 @@ test('it tells of every text whether it matches, batch after batch', async () =>
   }
 });
 
-test('what is no expression is refused in one line', () => {
+test('an invalid regular expression is rejected with a one-line message', () => {
   expect(() => createMatcher('(')).toThrowError(
     expect.objectContaining({ kind: 'usage', message: 'not a regular expression (unterminated group)' }),
   );
 });
 
-test('a line that takes too long is an error, and only of its batch', async () => {
+test('a line that times out fails only its own batch', async () => {
   const matcher = createMatcher('(a+)+$');
   try {
     await expect(matcher.test(['x', bomb])).rejects.toMatchObject({
@@ -41,7 +41,7 @@ test('a line that takes too long is an error, and only of its batch', async () =
   }
 });
 
-test('long texts go in small batches', async () => {
+test('long texts are sent in small batches', async () => {
   const matcher = createMatcher('x');
   try {
     const long = 'a'.repeat(600_000);
@@ -54,7 +54,7 @@ test('long texts go in small batches', async () => {
   }
 });
 
-test('closed, it answers no more', async () => {
+test('a closed matcher rejects pending and new requests', async () => {
   const matcher = createMatcher('(a+)+$');
   const begun = expect(matcher.test([bomb])).rejects.toMatchObject({ kind: 'closed' });
   await new Promise(setImmediate);
@@ -63,7 +63,7 @@ test('closed, it answers no more', async () => {
   await expect(matcher.test(['a'])).rejects.toMatchObject({ kind: 'closed' });
 });
 
-test('a process waits for an answer, but does not stay for the thread', async () => {
+test('a pending request keeps the process alive, but an idle worker does not', async () => {
   const module = JSON.stringify(join(import.meta.dirname, '../../../source/logs/finder/finder-matcher.ts'));
   const script = `const { createMatcher } = await import(${module});
     console.log(JSON.stringify(await createMatcher('b').test(['abc', 'xyz'])));`;

@@ -6,14 +6,14 @@ const flagsOf = (pattern: string) => {
   return 'flags' in parsed ? parsed.flags : parsed.trouble;
 };
 
-test('a pattern all in lower case matches any case', () => {
+test('an all-lowercase pattern is case-insensitive', () => {
   expect(flagsOf('error')).toBe('i');
   expect(flagsOf('größe')).toBe('i');
   expect(flagsOf('Error')).toBe('');
   expect(flagsOf('Größe|ÜBER')).toBe('');
 });
 
-test('capitals that are no letters to be matched do not make it strict', () => {
+test('uppercase letters in regex syntax do not make a pattern case-sensitive', () => {
   for (const pattern of ['\\S+ \\W\\D\\B', '\\x4Aa', '\\u00C4', '\\cJ', '(?<Name>a)\\k<Name>']) {
     expect([pattern, flagsOf(pattern)]).toEqual([pattern, 'i']);
   }
@@ -22,13 +22,13 @@ test('capitals that are no letters to be matched do not make it strict', () => {
   }
 });
 
-test('what grep and JSON are full of is no error', () => {
+test('common grep and JSON syntax is accepted in a pattern', () => {
   for (const pattern of ['{"level":"warn"', 'a\\-b', '\\"msg\\"', '[\\w-]+', 'x{,3}', 'a]b}']) {
     expect([pattern, flagsOf(pattern)]).toEqual([pattern, 'i']);
   }
 });
 
-test('what is no expression says why', () => {
+test('an invalid regular expression is reported with the reason', () => {
   expect(flagsOf('(')).toBe('not a regular expression (unterminated group)');
   expect(flagsOf('a: (')).toBe('not a regular expression (unterminated group)');
   expect(flagsOf('*')).toBe('not a regular expression (nothing to repeat)');

@@ -4,7 +4,7 @@ import { createSlotQueue, type SlotQueue } from '../../../source/logs/finder/fin
 const take = (queue: SlotQueue, most: number) => queue.take(new Int32Array(most), () => true);
 const slots = (...numbers: number[]) => Int32Array.from(numbers);
 
-test('the newest come first, also over several parts', () => {
+test('the newest slots are taken first, across several pushes', () => {
   const queue = createSlotQueue();
   queue.push(slots(1, 2, 3));
   queue.push(slots(4, 5));
@@ -15,14 +15,14 @@ test('the newest come first, also over several parts', () => {
   expect(queue.length).toBe(0);
 });
 
-test('what is not wanted is forgotten, and takes no place of others', () => {
+test('unwanted slots are discarded and do not count towards the batch size', () => {
   const queue = createSlotQueue();
   queue.push(slots(1, 2, 3, 4, 5));
   expect([...queue.take(new Int32Array(2), (slot) => slot % 2 === 1)]).toEqual([5, 3]);
   expect([...take(queue, 2)]).toEqual([2, 1]);
 });
 
-test('what is put back is taken again before what is older and after what is newer', () => {
+test('requeued slots are taken after newer slots and before older ones', () => {
   const queue = createSlotQueue();
   queue.push(slots(1, 2, 3, 4, 5, 6));
   const taken = take(queue, 4);
@@ -33,7 +33,7 @@ test('what is put back is taken again before what is older and after what is new
   expect([...take(queue, 9)]).toEqual([8, 7, 4, 3, 2, 1]);
 });
 
-test('cleared, it holds nothing, whatever was taken before', () => {
+test('clear empties the queue, even after a partial take', () => {
   const queue = createSlotQueue();
   queue.push(slots(1, 2));
   queue.push(slots(3));

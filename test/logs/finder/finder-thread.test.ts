@@ -4,7 +4,7 @@ import { within } from '../../helpers/within.ts';
 
 const expression = { source: 'x', flags: '' };
 
-test('a thread that runs out of memory is replaced, and the process goes on', async () => {
+test('a worker that runs out of memory is replaced without crashing the process', async () => {
   const thread = createThread({ keepsAlive: true });
   try {
     const many = Array.from({ length: 60 }, (_, index) => `${index}${'a'.repeat(1_000_000)}`);
@@ -23,10 +23,10 @@ test('a thread that runs out of memory is replaced, and the process goes on', as
   }
 });
 
-test('what is no longer wanted is answered at the next line', async () => {
+test('a superseded job returns before it tests the next line', async () => {
   const thread = createThread({ keepsAlive: true });
   try {
-    const slow = `${'a'.repeat(18)}b`; // some ms each
+    const slow = `${'a'.repeat(18)}b`; // takes a few ms per line
     const texts = Array<string>(100_000).fill(slow);
     await thread.ask(expression, () => ({ kind: 'texts', texts: ['x'] }));
     const used = process.cpuUsage();
@@ -41,7 +41,7 @@ test('what is no longer wanted is answered at the next line', async () => {
   }
 });
 
-test('a line that hangs is given up sooner once its answer is no longer wanted', async () => {
+test('a hung line times out sooner once its job is superseded', async () => {
   const threads = [createThread({ keepsAlive: true }), createThread({ keepsAlive: true })] as const;
   try {
     await Promise.all(threads.map((one) => one.ask(expression, () => ({ kind: 'texts', texts: ['x'] }))));

@@ -31,7 +31,7 @@ function bufferOf(lines: number, ...texts: (string | Buffer)[]): { buffer: LogBu
   return { buffer, finder: finderOf(buffer) };
 }
 
-/** Resolves as soon as it holds, looked at whenever the finder has something to tell. */
+/** Resolves once the condition is true. It is checked on every notification from the finder. */
 function until(finder: Finder, holds: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const look = () => {
@@ -50,7 +50,7 @@ const done = (finder: Finder) =>
     () => finder.state === null || finder.state.trouble !== null || finder.state.tested === finder.state.total,
   );
 
-/** What matches, in order. */
+/** Returns the matching lines in buffer order. */
 function found(buffer: LogBuffer, finder: Finder): string[] {
   const texts: string[] = [];
   for (let position = 0; position < buffer.size; position++) {
@@ -60,7 +60,7 @@ function found(buffer: LogBuffer, finder: Finder): string[] {
   return texts;
 }
 
-test('it finds the lines that match, in any case if the pattern has no capitals', async () => {
+test('the search finds matching lines, ignoring case if the pattern is all lowercase', async () => {
   const { buffer, finder } = bufferOf(10, 'one ERROR', 'two', 'Error three', 'four');
   finder.search('error');
   expect(finder.state).toEqual({ pattern: 'error', hits: 0, tested: 0, total: 4, caughtUp: false, trouble: null });
@@ -72,7 +72,7 @@ test('it finds the lines that match, in any case if the pattern has no capitals'
   expect(found(buffer, finder)).toEqual(['Error three']);
 });
 
-test('it sees a line without its colours, and any bytes', async () => {
+test('the search ignores colour codes and handles arbitrary bytes', async () => {
   const { buffer, finder } = bufferOf(
     10,
     'a \x1b[31mfa\x1b[1miled\x1b[0m write',
@@ -94,7 +94,7 @@ test('it sees a line without its colours, and any bytes', async () => {
   expect(finder.state?.hits).toBe(1);
 });
 
-test('new lines are tested as they come, those that fall out no longer count', async () => {
+test('new lines are searched as they arrive, and evicted lines no longer count', async () => {
   const { buffer, finder } = bufferOf(4, 'x 1', 'x 2', 'y 3', 'x 4');
   finder.search('x');
   await done(finder);
@@ -109,7 +109,7 @@ test('new lines are tested as they come, those that fall out no longer count', a
   expect(finder.state).toMatchObject({ hits: 0, tested: 0, total: 0 });
 });
 
-test('a search has caught up once it has seen what was kept, and stays so while more comes', async () => {
+test('caughtUp becomes true once the buffered lines are searched, and stays true as more arrive', async () => {
   const { buffer, finder } = bufferOf(9, 'x 1', 'y 2');
   finder.search('x');
   expect(finder.state?.caughtUp).toBe(false);
@@ -122,7 +122,7 @@ test('a search has caught up once it has seen what was kept, and stays so while 
   expect(finder.state?.caughtUp).toBe(false);
 });
 
-test('a search that is typed over is never told of, and the last one is complete', async () => {
+test('a superseded search never reports results, and the last search completes', async () => {
   const { buffer, finder } = bufferOf(20_000, ...Array.from({ length: 20_000 }, (_, index) => `line ${index} of many`));
   const seen = new Set<string>();
   const stop = finder.subscribe(() => {
@@ -139,11 +139,11 @@ test('a search that is typed over is never told of, and the last one is complete
   expect(found(buffer, finder)).toEqual([]);
 });
 
-test('typed over while the thread is at it, the last one is complete too', async () => {
+test('the last search completes even if earlier ones were superseded while running', async () => {
   const { buffer, finder } = bufferOf(20_000, ...Array.from({ length: 20_000 }, (_, index) => `line ${index} of many`));
   for (const typed of ['line .*5', 'line .*50', 'line .*500', 'line 15003']) {
     finder.search(typed);
-    // The thread has the job now.
+    // Let the job reach the worker.
     await new Promise(setImmediate);
   }
   await done(finder);
@@ -151,7 +151,7 @@ test('typed over while the thread is at it, the last one is complete too', async
   expect(found(buffer, finder)).toEqual(['line 15003 of many']);
 });
 
-test('a long search tells how far it is, and one that is begun by who is told of it is complete', async () => {
+test('a long search reports progress, and a search started from a listener completes', async () => {
   const slow = `${'a'.repeat(16)}b`; // about a millisecond each
   const { finder } = bufferOf(1000, ...Array<string>(1000).fill(slow));
   finder.search('(a+)+$');
@@ -170,7 +170,7 @@ test('a long search tells how far it is, and one that is begun by who is told of
   expect(finder.state).toMatchObject({ pattern: 'b$', hits: 1000, tested: 1000 });
 });
 
-test('what is no expression is said at once, and matches nothing', async () => {
+test('an invalid regular expression is reported immediately and matches nothing', async () => {
   const { buffer, finder } = bufferOf(10, 'a(b', 'c');
   finder.search('a(');
   expect(finder.state).toEqual({
@@ -189,7 +189,7 @@ test('what is no expression is said at once, and matches nothing', async () => {
   expect(found(buffer, finder)).toEqual(['a(b', 'a( again']);
 });
 
-test('an expression that never ends is given up, and freezes nothing', async () => {
+test('a catastrophically slow expression times out without blocking the event loop', async () => {
   const { buffer, finder } = bufferOf(10, 'quiet', `${'a'.repeat(40)}b`, 'aaa');
   finder.search('aaa');
   await done(finder);
@@ -207,14 +207,14 @@ test('an expression that never ends is given up, and freezes nothing', async () 
   expect(found(buffer, finder)).toEqual([]);
   within(performance.now() - begun, 3_000);
   expect(longest).toBeLessThan(500);
-  // What comes is not tested any more; the next search is as good as new.
+  // New lines are no longer tested, and the next search works normally.
   finder.test(add(buffer, 'aab'));
   finder.search('a+b');
   await done(finder);
   expect(finder.state).toMatchObject({ hits: 2, tested: 4, trouble: null });
 });
 
-test('typed over, a search that hangs is ended without a word', async () => {
+test('a hung search that is superseded ends without an error', async () => {
   const { finder } = bufferOf(10, `${'a'.repeat(40)}b`, 'x');
   const troubles: unknown[] = [];
   finder.subscribe(() => troubles.push(finder.state?.trouble));
@@ -222,7 +222,7 @@ test('typed over, a search that hangs is ended without a word', async () => {
   await done(finder);
   const used = process.cpuUsage();
   finder.search('(a+)+$');
-  // It is at it: only the thread can have used so much.
+  // Wait until the worker is running the search; nothing else could use this much CPU.
   while (process.cpuUsage(used).user < 50_000) await new Promise((resolve) => setTimeout(resolve, 5));
   finder.search('(a+)+b$');
   await done(finder);
@@ -230,7 +230,7 @@ test('typed over, a search that hangs is ended without a word', async () => {
   expect(new Set(troubles)).toEqual(new Set([null]));
 });
 
-test('an expression too large to be compiled is told as one', async () => {
+test('an expression too large to compile is reported as needing too much memory', async () => {
   const { finder } = bufferOf(10, 'abc');
   finder.search('a'.repeat(2_000_000));
   await done(finder);
@@ -240,7 +240,7 @@ test('an expression too large to be compiled is told as one', async () => {
   expect(finder.state?.hits).toBe(1);
 });
 
-test('marks tell where in a shown text it matches, once they are known', async () => {
+test('marks returns the match ranges in a displayed text once they are computed', async () => {
   const { finder } = bufferOf(10, 'abc');
   expect(finder.marks('abc')).toEqual([]);
   finder.search('b+|x*');
@@ -262,7 +262,7 @@ test('marks tell where in a shown text it matches, once they are known', async (
   expect(finder.marks('a bb 漢b')).toEqual([[0, 1]]);
 });
 
-test('a shown text that takes too long is told like a line', async () => {
+test('a timeout while highlighting a text is reported like a timeout on a line', async () => {
   const { finder } = bufferOf(10, 'x');
   finder.search('(a+)+$');
   await done(finder);
@@ -273,7 +273,7 @@ test('a shown text that takes too long is told like a line', async () => {
   expect(finder.marks('aa')).toEqual([]);
 });
 
-test('closed, it does nothing any more', async () => {
+test('a closed finder ignores further input', async () => {
   const { buffer, finder } = bufferOf(10, 'x');
   finder.search('x');
   await done(finder);
@@ -284,7 +284,7 @@ test('closed, it does nothing any more', async () => {
   expect(found(buffer, finder)).toEqual([]);
 });
 
-/** Lines whose memory a test changes at will, as the buffer does: two chunks, of which the second comes later. */
+/** Builds shared lines that a test can modify as the buffer would, including adding a second chunk later. */
 function tinyLines(...texts: string[]) {
   const int32 = () => new Int32Array(new SharedArrayBuffer(4 * texts.length));
   const [chunk, offset, length] = [int32(), int32(), int32()];
@@ -303,11 +303,11 @@ function tinyLines(...texts: string[]) {
   return { lines, write, chunks, chunk, seq };
 }
 
-test('a verdict on a line that fell out meanwhile is not taken for its successor', async () => {
+test('the result for an evicted line is not applied to the line that reuses its slot', async () => {
   const { lines, write, seq } = tinyLines('hit', 'hit');
   const finder = finderOf(lines);
   finder.search('hit');
-  // The job is on its way; before its answer can come, the slot holds another line.
+  // The job has been sent. Replace the slot's line before the result can arrive.
   await new Promise(process.nextTick);
   await Promise.resolve();
   write(1, 'none');
@@ -325,7 +325,7 @@ test('a verdict on a line that fell out meanwhile is not taken for its successor
   expect(finder.state).toMatchObject({ hits: 1, tested: 2 });
 });
 
-test('a line whose text cannot be read yet is tested again', async () => {
+test('a line whose text cannot be read yet is tested again later', async () => {
   const { lines, chunks, chunk } = tinyLines('first', 'second', 'third');
   chunk[1] = 1;
   const finder = finderOf(lines);
@@ -338,7 +338,7 @@ test('a line whose text cannot be read yet is tested again', async () => {
   expect(finder.state).toMatchObject({ hits: 3, tested: 3 });
 });
 
-test('a slot that lost its line is passed over', async () => {
+test('an empty slot is skipped', async () => {
   const { lines, seq } = tinyLines('x', 'x');
   seq[1] = 0;
   const finder = finderOf(lines);

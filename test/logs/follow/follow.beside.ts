@@ -7,7 +7,7 @@ beforeAll(ensureImages);
 
 const soon = 10_000;
 
-test('killed and started ten times: one continuous log, with notes in their places', async () => {
+test('a container killed and restarted ten times yields one continuous log with correctly placed notes', async () => {
   const container = await program('killed', counting(2_000, 600));
   const { heard, texts, notes } = follow('killed');
   const ran = (run: number) => texts().filter((text) => text.startsWith(`${run} `)).length;
@@ -23,7 +23,7 @@ test('killed and started ten times: one continuous log, with notes in their plac
   const all = await linesOf(container);
   await eventually(() => expect(texts()).toHaveLength(all), soon);
   expect(gaps(texts())).toEqual([]);
-  // Sorted by moment, as a buffer does: each run stands between the note of its start and that of its end.
+  // Sorted by timestamp, as in a buffer, each run lies between its start note and its exit note.
   const shown = heard
     .toSorted((a, b) => a.at - b.at)
     .map(({ kind, text }) => (kind === 'note' ? text : text.split(' ')[0]));
@@ -32,7 +32,7 @@ test('killed and started ten times: one continuous log, with notes in their plac
   expect(changes).toEqual(expected.flat());
 });
 
-test('recreated under its name: the same source, with a note between', async () => {
+test('a container recreated under the same name remains the same source, with a note in between', async () => {
   const say = (text: string) => `import time; print('${text}'); time.sleep(600)`;
   const old = await program('again', say('old'));
   const { following, heard, texts, state } = follow('again');
@@ -60,24 +60,27 @@ const kept = sizes.map((size) => `${'ab'.repeat(Math.floor(size / 2))}${'c'.repe
 test.each([
   { tty: false, name: 'long' },
   { tty: true, name: 'long-tty' },
-])('lines of up to 1 MB are whole up to the limit, and one without an end is one: %o', async ({ tty, name }) => {
-  const container = await program(name, long, { tty });
-  const { heard, texts, state } = follow(name);
-  await eventually(() => expect(state()).toBe('waiting'), soon);
-  expect(texts().map((text) => text.length)).toEqual([...kept.map((text) => text.length), 6]);
-  expect(texts()).toEqual([...kept, 'no end']);
-  const cuts = heard.filter(({ kind }) => kind === 'out').map(({ cut }) => cut);
-  expect(cuts).toEqual([...sizes.map((size) => Math.max(0, size - lineLimit)), 0]);
-  // Read on after the unended line, and then from the beginning.
-  await container.start();
-  await eventually(() => expect(texts()).toHaveLength(2 * (sizes.length + 1)), soon);
-  expect(texts()).toEqual([...kept, 'no end', ...kept, 'no end']);
-  const anew = follow(name);
-  await eventually(() => expect(anew.texts()).toHaveLength(2 * (sizes.length + 1)), soon);
-  expect(anew.texts()).toEqual(texts());
-});
+])(
+  'lines of up to 1 MB are intact up to the limit, and an unterminated line is delivered: %o',
+  async ({ tty, name }) => {
+    const container = await program(name, long, { tty });
+    const { heard, texts, state } = follow(name);
+    await eventually(() => expect(state()).toBe('waiting'), soon);
+    expect(texts().map((text) => text.length)).toEqual([...kept.map((text) => text.length), 6]);
+    expect(texts()).toEqual([...kept, 'no end']);
+    const cuts = heard.filter(({ kind }) => kind === 'out').map(({ cut }) => cut);
+    expect(cuts).toEqual([...sizes.map((size) => Math.max(0, size - lineLimit)), 0]);
+    // First resume after the unterminated line, then read again from the beginning.
+    await container.start();
+    await eventually(() => expect(texts()).toHaveLength(2 * (sizes.length + 1)), soon);
+    expect(texts()).toEqual([...kept, 'no end', ...kept, 'no end']);
+    const anew = follow(name);
+    await eventually(() => expect(anew.texts()).toHaveLength(2 * (sizes.length + 1)), soon);
+    expect(anew.texts()).toEqual(texts());
+  },
+);
 
-test('between what was there and what comes nothing is lost or doubled, at 5 000 lines/s', async () => {
+test('no line is lost or duplicated between history and live output at 5 000 lines/s', async () => {
   await program('handover', counting(5_000, 2));
   const followers = [];
   for (let count = 0; count < 4; count++) {
@@ -91,7 +94,7 @@ test('between what was there and what comes nothing is lost or doubled, at 5 000
   }
 });
 
-test('a lost engine, and a service that was not chosen for a while, cost no line', async () => {
+test('no line is lost when the engine connection drops or the service is temporarily deselected', async () => {
   const way = await breakable();
   await program('lost', counting(5_000, 3));
   const { following, texts, state } = follow('lost', { host: way.host });
@@ -112,7 +115,7 @@ test('a lost engine, and a service that was not chosen for a while, cost no line
   expect(gaps(texts())).toEqual([]);
 });
 
-/** Says so many lines, numbered on, each time that it is told to go on: the engine's own follower skips a file when it falls behind by two. */
+/** A script that prints numbered lines in batches, one per SIGUSR1. Docker's follower skips a file if it falls two behind. */
 const inParts = (lines: number) => `
 import signal
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
@@ -124,7 +127,7 @@ while True:
   signal.sigwait({signal.SIGUSR1})
 `;
 
-test('a log that the engine rotates all the time: each line once, though the engine tells some twice', async () => {
+test('each line of a constantly rotated log is delivered once, although the engine repeats some', async () => {
   const container = await program('rotated', inParts(4_000), { log: { 'max-size': '500k', 'max-file': '3' } });
   const { texts } = follow('rotated');
   for (let lines = 4_000; lines <= 32_000; lines += 4_000) {

@@ -19,7 +19,7 @@ function followed(engine: Pick<Engine, 'logs'>, first: First = {}, heard: (count
     turns: readingTurns(),
     now: () => 0,
   });
-  /** Follows until told to leave off; resolves with how it ended. */
+  /** Follows the log until `leave` is called. `ended` resolves with how the read ended. */
   const attach = (follow = true) => {
     const leave = new AbortController();
     const ended = follower
@@ -31,7 +31,7 @@ function followed(engine: Pick<Engine, 'logs'>, first: First = {}, heard: (count
   return { follower, texts, attach };
 }
 
-test('a tail that begins in the middle of a second is not doubled where stamps are whole seconds', async () => {
+test('a tail that starts within a second is not duplicated when timestamps are whole seconds', async () => {
   const wrote = ['a', 'b', 'c', 'd'];
   const logs: Engine['logs'] = async (_, { tail = wrote.length }) => {
     const frames = wrote.slice(-tail).map((text) => frame('out', Buffer.from(`2026-12-25T00:18:22Z ${text}\n`)));
@@ -56,7 +56,7 @@ const steps = fc.array(
   { maxLength: 80 },
 );
 
-test('however often a stream breaks, ends or is left, each line comes once and in its order', async () => {
+test('each line is delivered once and in sequence, however often the stream breaks, ends or is aborted', async () => {
   await fc.assert(
     fc.asyncProperty(steps, async (all) => {
       const store = logStore();
@@ -78,7 +78,7 @@ test('however often a stream breaks, ends or is left, each line comes once and i
           }
         } else if ('pause' in step) now += step.pause;
         else {
-          // Many have the same stamp, and those of stderr one that is older than what stands before them.
+          // Many lines share a timestamp, and stderr lines are older than the lines before them.
           now += step.after === 3 ? 1 : 0;
           wrote.push(`${wrote.length}`);
           store.write('a', wrote.at(-1) ?? '', step.kind === 'err' ? now - 2 : now, step.kind);
@@ -93,7 +93,7 @@ test('however often a stream breaks, ends or is left, each line comes once and i
   );
 });
 
-test('from the second time on it is read from a moment before the last line, however long the log is', async () => {
+test('later reads resume shortly before the last line, however long the log is', async () => {
   const store = logStore();
   for (let line = 0; line < 100; line++) store.write('a', `${line}`, 1_000_000 + line * 400);
   const { texts, attach } = followed(store, { tail: 50 });
@@ -107,7 +107,7 @@ test('from the second time on it is read from a moment before the last line, how
   ]);
 });
 
-test('lines that the engine has thrown away meanwhile are not made up for with new ones', async () => {
+test('new lines are not skipped in place of old lines that the engine has discarded', async () => {
   const [before, after] = [logStore(), logStore()];
   let store = before;
   const { texts, attach } = followed({ logs: (...range) => store.logs(...range) });
@@ -119,7 +119,7 @@ test('lines that the engine has thrown away meanwhile are not made up for with n
   expect(texts).toEqual(Array.from({ length: 20 }, (_, at) => `${at}`));
 });
 
-test('what the engine sends once more within a stream, since the log was rotated, is left out', async () => {
+test('lines that the engine repeats within a stream after a log rotation are dropped', async () => {
   const stream = new PassThrough();
   const stamped = (number: number): string => `2026-11-23T21:24:36.${String(number).padStart(9, '0')}Z ${number}\n`;
   for (const number of [0, 1, 2, 3, 2, 3, 4, 4, 5]) {
@@ -131,7 +131,7 @@ test('what the engine sends once more within a stream, since the log was rotated
   expect(texts).toEqual(['0', '1', '2', '3', '4', '5']);
 });
 
-test('left while the end of a long log is read, and taken up again, it is no longer than was asked for', async () => {
+test('resuming an aborted read of a tail returns no more lines than the requested tail', async () => {
   const store = logStore();
   for (let line = 0; line < 100; line++) store.write('a', `${line}`, 1_000_000 + line);
   const { texts, attach } = followed(store, { tail: 50 }, (count) => {
@@ -144,7 +144,7 @@ test('left while the end of a long log is read, and taken up again, it is no lon
   expect(texts).toEqual(Array.from({ length: 50 }, (_, at) => `${at + 50}`));
 });
 
-test('both ends of a range belong to it', async () => {
+test('since and until are both inclusive', async () => {
   const store = logStore();
   for (let line = 0; line < 10; line++) store.write('a', `${line}`, 1_000_000 + line);
   const { texts, attach } = followed(store, { since: { ms: 1_000_002, ns: 0 }, until: { ms: 1_000_004, ns: 0 } });
@@ -152,7 +152,7 @@ test('both ends of a range belong to it', async () => {
   expect(texts).toEqual(['2', '3', '4']);
 });
 
-test('a log that breaks says so, one that is left does not', async () => {
+test('a broken stream rejects with an error, but an aborted one does not', async () => {
   const store = logStore();
   const { attach } = followed(store);
   const [cut, left] = [attach(), attach()];
@@ -164,7 +164,7 @@ test('a log that breaks says so, one that is left does not', async () => {
   expect(store.open).toBe(0);
 });
 
-test('a log that is opened only after it was left is closed again', async () => {
+test('a stream that opens after the read was aborted is closed', async () => {
   const { promise, resolve } = Promise.withResolvers<PassThrough>();
   const logs = async () => ({ stream: await promise, framed: true, stampsParts: false });
   const { texts, attach } = followed({ logs });
@@ -181,7 +181,7 @@ test('a log that is opened only after it was left is closed again', async () => 
 const long = (number: number): Buffer =>
   frame('out', Buffer.from(`2026-11-23T21:24:36.${String(number).padStart(9, '0')}Z ${'x'.repeat(1000)}\n`));
 
-test('in a flood the event loop comes round after every 64 KB', async () => {
+test('during a flood, the event loop runs after every 64 KB', async () => {
   const stream = new PassThrough({ highWaterMark: 64 * 1024 * 1024 });
   for (let sent = 0; sent < 5000; sent++) stream.write(long(sent));
   stream.end();
@@ -197,7 +197,7 @@ test('in a flood the event loop comes round after every 64 KB', async () => {
   expect(most * long(0).length).toBeLessThanOrEqual(64 * 1024 + 2 * long(0).length);
 });
 
-test('several streams in a flood go on in turns', async () => {
+test('several flooding streams take turns', async () => {
   const turns = readingTurns(10_000);
   const order: number[] = [];
   await Promise.all(
@@ -217,7 +217,7 @@ test('several streams in a flood go on in turns', async () => {
   for (const source of [0, 1, 2]) expect(half.filter((each) => each === source).length).toBeGreaterThan(30);
 });
 
-test('while it is held nothing comes, and afterwards everything', async () => {
+test('a paused follower delivers nothing, and delivers everything once resumed', async () => {
   const store = logStore();
   const { follower, texts, attach } = followed(store);
   const { leave, ended } = attach();

@@ -18,10 +18,10 @@ type Open = {
   readonly engine: FakeEngine;
   readonly store: LogStore;
   readonly following: ReturnType<typeof createFollowing>;
-  /** `SERVICE TEXT`, notes in brackets, in the order of their moments as far as those differ. */
+  /** Returns the lines as `SERVICE TEXT`, with notes in brackets, stably sorted by timestamp. */
   shown(): string[];
   states(): Record<string, string>;
-  /** Timers that run. */
+  /** The pending timers. */
   readonly timers: Set<unknown>;
 };
 
@@ -69,7 +69,7 @@ function open(
   };
 }
 
-test('all of the project is followed, what does not run is read once', async () => {
+test('all containers of the project are followed, and stopped ones are read once', async () => {
   const { store, shown, states } = open([
     container('b'),
     container('a', { state: 'exited', finishedAt: began }),
@@ -91,7 +91,7 @@ test.each([
   [13, 100_000, 15_385],
   [300, 100_000, 1_000],
   [2, 500, 500],
-])('%i containers and a bound of %i lines: %i lines of each are read', async (count, bound, tail) => {
+])('with %i containers and a bound of %i lines, %i lines of each are read', async (count, bound, tail) => {
   const { store } = open(
     Array.from({ length: count }, (_, at) => container(`c${at}`)),
     { bound },
@@ -100,7 +100,7 @@ test.each([
   expect(new Set(store.asked.map((range) => range.tail))).toEqual(new Set([tail]));
 });
 
-test('killed and started: a note where it ended and one before its first line, which is older than the event', async () => {
+test('a kill and restart add an exit note, and a restart note before the first new line even if that predates the event', async () => {
   const { engine, store, shown, states } = open([container('a')]);
   await expect.poll(() => states()).toEqual({ a: 'following' });
   engine.emit({ containerId: 'a', action: 'kill', at: began + 9, attributes: { signal: '9' } });
@@ -124,11 +124,11 @@ test('killed and started: a note where it ended and one before its first line, w
       '[a restarted]',
       'a second',
       '[a exited (3)]',
-      '[a restarted]', // it has nothing to say: told when its first line has been waited for
+      '[a restarted]', // no line follows, so this note appears after the wait times out
     ]);
 });
 
-test('out of memory, paused and unpaused are said as well', async () => {
+test('out of memory, pause and unpause events add notes', async () => {
   const { engine, shown, states } = open([container('a')]);
   await expect.poll(() => states()).toEqual({ a: 'following' });
   for (const [at, action] of ['pause', 'unpause', 'oom', 'die'].entries()) {
@@ -137,7 +137,7 @@ test('out of memory, paused and unpaused are said as well', async () => {
   await expect.poll(() => shown()).toEqual(['a first', '[a paused]', '[a unpaused]', '[a killed: out of memory]']);
 });
 
-test('recreated by Compose, under another name at first: the same source', async () => {
+test('a container that Compose recreates under a temporary name remains the same source', async () => {
   const { engine, store, following, shown, states } = open([container('a'), container('b')]);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
   const successor = { service: 'a', state: 'created', startedAt: null } as const;
@@ -165,7 +165,7 @@ test('recreated by Compose, under another name at first: the same source', async
   ]);
 });
 
-test('a container that appears later is taken up where everything is chosen, and offered where not', async () => {
+test('a new container is followed if all services are selected, and otherwise only listed', async () => {
   for (const chosen of [null, ['a']]) {
     const { engine, store, shown, states } = open([container('a')], { chosen });
     await expect.poll(() => states()).toEqual({ a: 'following' });
@@ -177,7 +177,7 @@ test('a container that appears later is taken up where everything is chosen, and
   }
 });
 
-test('what is no longer chosen stops, and goes on later where it was, with what became of it meanwhile', async () => {
+test('a deselected service stops, and later resumes where it was, with notes for what happened meanwhile', async () => {
   const { engine, store, following, shown, states } = open([container('a'), container('b')]);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
   following.choose(['b']);
@@ -201,7 +201,7 @@ test('what is no longer chosen stops, and goes on later where it was, with what 
   ]);
 });
 
-test('a lost engine is said, and what happened meanwhile is made up for', async () => {
+test('a lost engine connection is reported, and missed lines and events are recovered after reconnecting', async () => {
   const { engine, store, following, shown, states } = open([container('a'), container('b')]);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
   let told = 0;
@@ -223,14 +223,14 @@ test('a lost engine is said, and what happened meanwhile is made up for', async 
   );
 });
 
-test('a log that can not be read holds up no other, says why, and is tried again', async () => {
+test('an unreadable log is reported and retried without blocking other logs', async () => {
   const refused = new StackError('rejected', 'the engine refused (read logs)');
   const { store, following, shown, states } = open([container('a'), container('b')], { chosen: [] });
   store.refuse('a', refused);
   following.choose(null);
   await expect.poll(() => states()).toEqual({ a: 'lost', b: 'following' });
   expect(following.trouble).toBe("the log of a can't be read: the engine refused (read logs)");
-  // Further attempts leave it at that.
+  // Retries do not change the state.
   const seen = new Set<string | undefined>();
   const forget = following.subscribe(() => seen.add(states().a));
   const attempts = () => store.asked.filter(({ id }) => id === 'a').length;
@@ -244,7 +244,7 @@ test('a log that can not be read holds up no other, says why, and is tried again
   expect(shown().toSorted()).toEqual(['a first', 'b first']);
 });
 
-test('a stream that ends although its container runs is opened again, but not without pause', async () => {
+test('a stream that ends while its container runs is reopened after a delay', async () => {
   const { store, shown, states } = open([container('a')]);
   await expect.poll(() => states()).toEqual({ a: 'following' });
   const since = Date.now();
@@ -254,11 +254,11 @@ test('a stream that ends although its container runs is opened again, but not wi
     await expect.poll(() => shown()).toHaveLength(2 + line);
   }
   expect(shown()).toEqual(['a first', 'a 0', 'a 1', 'a 2']);
-  // 50 ms, then 100: the first time it had lasted for long.
+  // The delays are 50 ms, then 100 ms; the first stream had lasted long enough to need none.
   expect(store.asked.length).toBeLessThanOrEqual(2 + (Date.now() - since) / 50);
 });
 
-test('without following each is read once, then it is done', async () => {
+test('without follow, each source is read once and done resolves', async () => {
   const { engine, store, following, shown, timers } = open([container('a'), container('b', { state: 'exited' })], {
     follow: false,
     since: { ms: began, ns: 0 },
@@ -273,7 +273,7 @@ test('without following each is read once, then it is done', async () => {
   expect(engine.calls.connect).toBe(1);
 });
 
-test('nothing is opened before a choice; once stopped, nothing comes and no timer runs', async () => {
+test('nothing connects before services are selected, and after stop no lines arrive and no timers remain', async () => {
   const store = logStore();
   const engine = fakeEngine([container('a')], noControl, store.logs);
   const unused = createFollowing({

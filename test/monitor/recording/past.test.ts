@@ -12,12 +12,12 @@ const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 const some = Array.from({ length: 120 }, (_, index) => simulated(index));
 const reports = some.map(assess);
 const start = some[0]?.at ?? 0;
-/** One of two minutes' snapshots, taken at some other time after the start. */
+/** Returns one of two minutes of prebuilt snapshots, with its time set to `ms` after the start. */
 const taken = (ms: number): Snapshot => ({ ...(some[Math.floor(ms / second) % 120] as Snapshot), at: start + ms });
 const reportOf = (ms: number) => reports[Math.floor(ms / second) % 120] as (typeof reports)[number];
 const downReport = assess(having(simulated(0), stopped('etcd1'), stopped('etcd2')));
 
-/** A past that has seen a snapshot each so many ms; what it deflates aside is awaited. */
+/** Fills a history with one snapshot every `everyMs`, yielding so that background compression can run. */
 async function kept(toMs: number, everyMs: number, past = createPast(), fromMs = 0) {
   for (let ms = fromMs; ms <= toMs; ms += everyMs) {
     past.keep(taken(ms), reportOf(ms));
@@ -26,18 +26,18 @@ async function kept(toMs: number, everyMs: number, past = createPast(), fromMs =
   return past;
 }
 
-/** The time at which what shows at a moment was taken, in ms from the start. */
+/** Returns when the snapshot shown at `ms` was taken, in ms from the start. */
 const shownAt = (past: ReturnType<typeof createPast>, ms: number): number | null => {
   const shown = past.snapshotAt(start + ms);
   return shown === null ? null : shown.at - start;
 };
 
-test('nothing has been seen yet', () => {
+test('an empty history has no range, snapshots or memory use', () => {
   const past = createPast();
   expect([past.range, past.snapshotAt(start), past.beside(start, 1), past.bytes()]).toEqual([null, null, null, 0]);
 });
 
-test('every snapshot of the last ten minutes comes back exactly, from any moment until the next', async () => {
+test('every snapshot of the last ten minutes is restored exactly, for any time until the next one', async () => {
   const past = await kept(11 * minute, second);
   expect(past.range).toEqual({ from: start, to: start + 11 * minute });
   for (const ms of [11 * minute, 10 * minute, 5 * minute + 17 * second, minute + second, 9 * minute + 59 * second]) {
@@ -46,14 +46,14 @@ test('every snapshot of the last ten minutes comes back exactly, from any moment
   }
   expect(past.snapshotAt(start + 20 * minute)?.at).toBe(start + 11 * minute);
   expect(past.snapshotAt(start - 1)).toBeNull();
-  // Back and forth in one minute.
+  // Seek back and forth within one minute.
   for (const ms of [70, 62, 119, 61, 90]) {
     expect(JSON.stringify(past.snapshotAt(start + ms * second))).toBe(JSON.stringify(taken(ms * second)));
   }
   expect(past.snapshotAt(start + 90_100)).toBe(past.snapshotAt(start + 90_900));
 });
 
-test('what is older is kept every ten seconds, then every minute, then not at all', async () => {
+test('older snapshots are kept every ten seconds, then every minute, then dropped', async () => {
   const end = 26 * hour;
   const past = await kept(end - 6 * hour, 5 * minute);
   await kept(end - 130 * minute, minute, past, end - 6 * hour + minute);
@@ -70,7 +70,7 @@ test('what is older is kept every ten seconds, then every minute, then not at al
   expect(past.snapshotAt(start + from - 1)).toBeNull();
 });
 
-test('one step goes to the next snapshot that is kept', async () => {
+test('a step goes to the adjacent retained snapshot', async () => {
   const past = await kept(50 * minute, minute);
   await kept(170 * minute, 10 * second, past, 50 * minute + 10 * second);
   await kept(3 * hour, second, past, 170 * minute + second);
@@ -85,8 +85,8 @@ test('one step goes to the next snapshot that is kept', async () => {
   expect([beside(0, -1), beside(-5, 1)]).toEqual([null, 0]);
 });
 
-describe('what happened between two that are kept', () => {
-  test('is there where a verdict changed', async () => {
+describe('snapshots between the regularly retained ones', () => {
+  test('are kept if a verdict changed', async () => {
     const past = await kept(5 * minute, 10 * second);
     const [gone, back] = [5 * minute + 13 * second, 5 * minute + 26 * second];
     for (let ms = 5 * minute + second; ms < 6 * minute; ms += second)
@@ -101,7 +101,7 @@ describe('what happened between two that are kept', () => {
     expect(past.beside(start + back, 1)).toBe(start + 5 * minute + 30 * second);
   });
 
-  test('of a verdict that flickers all the time only so many are kept', async () => {
+  test('are limited in number if a verdict keeps flapping', async () => {
     const past = createPast();
     for (let ms = 0; ms < 10 * minute; ms += second) past.keep(taken(ms), ms % 2_000 === 0 ? downReport : reportOf(ms));
     await kept(22 * minute, 10 * second, past, 10 * minute);
@@ -112,7 +112,7 @@ describe('what happened between two that are kept', () => {
   });
 });
 
-test('told twice within a round, nothing is kept twice; a change is', () => {
+test('an unchanged snapshot within one poll interval is not stored again, but a changed one is', () => {
   const past = createPast();
   past.keep(taken(0), reportOf(0));
   const bytes = past.bytes();
@@ -125,13 +125,13 @@ test('told twice within a round, nothing is kept twice; a change is', () => {
   expect(past.beside(start + 60, 1)).toBe(start + 1_000);
 });
 
-test('a clock that is put back drops what it calls the future, and a sleep is nothing but a gap', async () => {
+test('setting the clock back drops the snapshots now in the future, and a suspend leaves only a gap', async () => {
   const past = await kept(30 * minute, 10 * second);
   const back = 20 * minute + 400;
   past.keep({ ...taken(7_000), at: start + back }, reportOf(0));
   expect(past.range?.to).toBe(start + back);
   expect([shownAt(past, hour), shownAt(past, back - 1)]).toEqual([back, 20 * minute]);
-  // Of what is older than the ten minutes, as it was.
+  // Snapshots older than ten minutes are unchanged.
   expect(past.snapshotAt(start + 15 * minute)).toEqual(asJson(taken(15 * minute)));
   for (let ms = back + second; ms < back + 2 * minute; ms += second)
     past.keep({ ...taken(ms), at: start + ms }, reportOf(ms));
@@ -144,12 +144,12 @@ test('a clock that is put back drops what it calls the future, and a sleep is no
   expect(past.range).toEqual({ from: start + slept + 40 * hour, to: start + slept + 40 * hour });
 });
 
-test('the second day takes no more memory than the first', async () => {
+test('the second day uses no more memory than the first', async () => {
   const past = createPast();
   const sizes: number[] = [];
   for (const day of [0, 1]) {
     await kept((day + 1) * 24 * hour - 3 * minute, 3 * minute, past, day * 24 * hour);
-    // What is deflated aside takes its time.
+    // Wait for background compression to finish.
     const seen: number[] = [];
     const isSettled = () => seen.push(past.bytes()) > 1 && seen.at(-1) === seen.at(-2);
     await expect.poll(isSettled, { interval: 100, timeout: 10_000 }).toBe(true);

@@ -8,7 +8,7 @@ import { healthySnapshot, now as start } from '../../helpers/snapshots.ts';
 
 const second = 1_000;
 
-/** Snapshots once a second from `start` on, but for those between. */
+/** Builds a history with one snapshot per second from `start`, omitting the seconds inside `without`. */
 function past(seconds: number, without: readonly [number, number] = [0, 0]): Past {
   const taken = Array.from({ length: seconds + 1 }, (_, index) => index)
     .filter((index) => index <= without[0] || index >= without[1])
@@ -27,7 +27,7 @@ function event(id: number, at: number, seenAt = at): StackEvent {
   return { id, at, seenAt, source: 'docker', by: null, subject: null, level: 'info', text: `event ${id}`, fact: null };
 }
 
-/** A player on a clock that goes on only when it is told to. */
+/** Starts a player with a manually advanced clock. */
 function played(options: Partial<PlayerOptions> = {}) {
   let time = 0;
   let pending: { at: number; callback: () => void } | null = null;
@@ -71,7 +71,7 @@ function played(options: Partial<PlayerOptions> = {}) {
   };
 }
 
-test('it begins at the beginning and shows each snapshot when it is due', () => {
+test('playback starts at the beginning and shows each snapshot when it is due', () => {
   const { shown, at, pass, frames, player } = played();
   expect(shown()).toBe(0);
   pass(2_500);
@@ -81,14 +81,14 @@ test('it begins at the beginning and shows each snapshot when it is due', () => 
   expect(player.position().moves).toBe(true);
 });
 
-test('a fast one leaves out what lies between: ten frames a second are enough', () => {
+test('fast playback skips snapshots to stay at ten frames per second', () => {
   const { shown, pass, frames } = played({ speed: 30 });
   pass(1_000);
   expect(shown()).toBe(30_000);
   expect(frames).toEqual(Array.from({ length: 11 }, (_, index) => index * 3_000));
 });
 
-test('at the end it stays at the last snapshot, and toggle plays it again from the beginning', () => {
+test('playback stops on the last snapshot, and toggle restarts it from the beginning', () => {
   const { shown, at, pass, player } = played({ at: start + 58_500 });
   pass(10_000);
   expect([shown(), at(), player.position().moves]).toEqual([60_000, 60_000, false]);
@@ -98,7 +98,7 @@ test('at the end it stays at the last snapshot, and toggle plays it again from t
   expect(shown()).toBe(1_000);
 });
 
-test('toggle stops at this moment and plays on from it', () => {
+test('toggle pauses at the current position and resumes from it', () => {
   const { at, pass, player } = played();
   pass(1_300);
   player.play?.toggle();
@@ -109,7 +109,7 @@ test('toggle stops at this moment and plays on from it', () => {
   expect([at(), player.position().moves]).toEqual([1_800, true]);
 });
 
-test('twice and half as fast, within bounds, from where it stands', () => {
+test('the speed doubles or halves within its limits without changing the position', () => {
   const { at, pass, player } = played();
   pass(1_000);
   player.play?.faster(1);
@@ -126,7 +126,7 @@ test('twice and half as fast, within bounds, from where it stands', () => {
   expect(back).toEqual([512, 256, 128, 64, 32, 16, 8, 4, 2, 1]);
 });
 
-test('a change of speed while it stands does not set it off', () => {
+test('changing the speed while paused does not resume playback', () => {
   const { at, pass, player } = played();
   player.play?.toggle();
   player.play?.faster(1);
@@ -134,7 +134,7 @@ test('a change of speed while it stands does not set it off', () => {
   expect(at()).toBe(0);
 });
 
-test('a step goes to the whole second beside, and stays there until it plays on', () => {
+test('a step goes to the adjacent whole second and pauses until playback is resumed', () => {
   const { at, pass, player } = played();
   pass(1_300);
   player.step('second', 1);
@@ -150,7 +150,7 @@ test('a step goes to the whole second beside, and stays there until it plays on'
   expect([at(), player.position().moves]).toEqual([700, true]);
 });
 
-test('any moment can be gone to; one outside is the nearest there is', () => {
+test('goTo seeks to any time and clamps it to the recording', () => {
   const { at, shown, player } = played();
   player.goTo(start + 30_400);
   expect([at(), shown(), player.position().moves]).toEqual([31_000, 31_000, false]);
@@ -160,7 +160,7 @@ test('any moment can be gone to; one outside is the nearest there is', () => {
   expect(at()).toBe(60_000);
 });
 
-test('a step to an event shows what it did, and the timeline holds what was known by then', () => {
+test('a step to an event shows its effect, and the timeline has only the events known by then', () => {
   const { at, player } = played({
     events: [event(1, start + 4_200, start + 5_000), event(2, start + 9_000), event(3, start + 9_000)],
   });
@@ -176,12 +176,12 @@ test('a step to an event shows what it did, and the timeline holds what was know
   expect([at(), texts()]).toEqual([5_000, ['event 1']]);
 });
 
-test('an event of another second than its neighbours does not disturb their order: a clock was set back', () => {
+test('events keep their order if the clock was set back between them', () => {
   const { player } = played({ at: start + 6_000, events: [event(1, start + 5_000), event(2, start + 3_000)] });
   expect(player.store.get()?.events.map(({ id }) => id)).toEqual([1, 2]);
 });
 
-test('whoever looks is told of every move, also of one that shows the same snapshot', () => {
+test('subscribers are notified of every move, even one that shows the same snapshot', () => {
   const { player, frames } = played();
   const before = player.store.get();
   player.play?.toggle();
@@ -190,14 +190,14 @@ test('whoever looks is told of every move, also of one that shows the same snaps
   expect(player.store.get()?.report).toBe(before?.report);
 });
 
-test('closed, it shows nothing more', () => {
+test('a closed player shows no more frames', () => {
   const { player, frames, pass } = played();
   player.close();
   pass(10_000);
   expect(frames).toEqual([0]);
 });
 
-test('a recording in which there is nothing yet neither moves nor fails', () => {
+test('an empty recording neither plays nor fails', () => {
   const nothing: Past = { range: null, snapshotAt: () => null, beside: () => null };
   const { player, pass } = played({ past: nothing });
   player.step('second', 1);
@@ -207,7 +207,7 @@ test('a recording in which there is nothing yet neither moves nor fails', () => 
   expect([player.store.get(), player.position().moves]).toEqual([null, false]);
 });
 
-test('a night in which nothing was recorded takes a second, and one step', () => {
+test('an overnight gap takes one second to play and one step to cross', () => {
   const night = 8 * 3_600;
   const { shown, pass, player } = played({ past: past(night + 20, [10, night]), at: start + 9_000 });
   pass(1_900);
@@ -223,7 +223,7 @@ test('a night in which nothing was recorded takes a second, and one step', () =>
   expect(shown()).toBe(10_000);
 });
 
-test('where a snapshot cannot be read it stops at the one before and says so; others can still be gone to', () => {
+test('an unreadable snapshot pauses playback on the previous one with an error, and other snapshots stay reachable', () => {
   const whole = past(60);
   const broken: Past = {
     ...whole,

@@ -8,7 +8,7 @@ import type { StackError } from '../../../source/base/errors.ts';
 import { createRecorderFile } from '../../../source/monitor/recording/recorder-file.ts';
 import { newPath, opened, recorderAt, seenAt } from '../recordings.ts';
 
-test('killed with -9, all that was served but for the last second can be read', { timeout: 20_000 }, async () => {
+test('after SIGKILL, everything except the last second of the recording is readable', { timeout: 20_000 }, async () => {
   const path = newPath();
   const child = spawn(process.execPath, [join(import.meta.dirname, '../../helpers/doomed-recorder.ts'), path], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -32,7 +32,7 @@ test('killed with -9, all that was served but for the last second can be read', 
   expect(readable.map((at) => past.snapshotAt(at)?.at)).toEqual(readable);
 });
 
-test('what was written is on the disk a second later, and nothing is done while nothing is written', async () => {
+test('written data is synced to disk within a second, and no sync runs without new data', async () => {
   const path = newPath();
   const fail = (error: StackError) => expect.unreachable(error.message);
   const synced: string[] = [];
@@ -43,7 +43,7 @@ test('what was written is on the disk a second later, and nothing is done while 
   expect(synced).toEqual(['begun']);
 });
 
-test('a disk that takes nothing any more while the file is closed is told, and the file closed once', async () => {
+test('a write backlog overflow during close is reported, and the file is closed only once', async () => {
   const closings: Promise<void>[] = [];
   const file = createRecorderFile(newPath(), () => void closings.push(file.close()));
   file.append(Buffer.from('begun'));
@@ -56,7 +56,7 @@ test('a disk that takes nothing any more while the file is closed is told, and t
 test.each([
   ['removed', (path: string) => rmSync(path)],
   ['moved', (path: string) => renameSync(path, `${path}.old`)],
-])('a file that is %s while it is written ends the recording with a sentence, once', async (_, away) => {
+])('a file that is %s during recording ends the recording with one error', async (_, away) => {
   const path = newPath();
   const told: StackError[] = [];
   const { recorder, publish } = recorderAt(path, { onEnd: (error) => void told.push(error) });

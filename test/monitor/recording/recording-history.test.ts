@@ -17,7 +17,7 @@ const rows = healthySnapshot().containers.slice(0, 1);
 const key = `cpu:${rows[0]?.name}`;
 const at = (second: number): number => now + 1_000 * second;
 
-/** One container that is busy for 45 s, and for a second in each seven. */
+/** A snapshot of one container that is busy for 45 s and for one second in every seven. */
 function busy(second: number): Snapshot {
   const cpuPercent = (second >= 310 && second < 355) || second % 7 === 3 ? 95 : 2;
   const containers = rows.map((row) => ({
@@ -29,7 +29,7 @@ function busy(second: number): Snapshot {
 
 const looked = [400, 900, 1_200, 1_499];
 
-/** 25 minutes of it, and what the screen showed of them then. */
+/** Records 25 minutes of those snapshots, and captures the graphs that the live UI showed at the time. */
 async function recorded() {
   const path = newPath();
   const live = createHistory();
@@ -45,7 +45,7 @@ async function recorded() {
   return { path, shown };
 }
 
-/** The same file as it was written before there were records of figures. */
+/** Copies a recording without its metrics records, as older versions wrote it. */
 function older(path: string): string {
   const file = openRecordingFile(path);
   const parts: Uint8Array[] = [Buffer.from(firstLine)];
@@ -61,7 +61,7 @@ function older(path: string): string {
   return without;
 }
 
-/** All that can be drawn of it. Rounded, and without the first point: where figures begin within a slot, means are of fewer. */
+/** Returns all graphs of the metric, rounded. The first point is dropped, because its slot may be only partly filled. */
 function drawn(history: History) {
   const round = (points: readonly (number | null)[]) =>
     points.slice(1).map((point) => point && Math.round(point * 100) / 100);
@@ -72,14 +72,14 @@ function drawn(history: History) {
   return { spark: round(history.series(key)), near: graph('10m'), hours: graph('2h'), day: graph('24h') };
 }
 
-test('graphs of a replay are those that the screen had: what was shorter than a minute too', async () => {
+test('replayed graphs match the live graphs, including spikes shorter than a minute', async () => {
   const { path, shown } = await recorded();
   const { historyAt } = opened(path);
   for (const second of looked.toReversed()) expect(drawn(historyAt(at(second)))).toEqual(shown.get(second));
   expect(Math.max(...drawn(historyAt(at(1_499))).hours.points.map(Number))).toBe(95);
 });
 
-test('a moment has the same graphs after playing on and coming back, in an older file too', async () => {
+test('the graphs at a given time are the same after playing on and seeking back, also in an older file', async () => {
   const { path } = await recorded();
   for (const one of [path, older(path)]) {
     const { historyAt } = opened(one);
@@ -89,7 +89,7 @@ test('a moment has the same graphs after playing on and coming back, in an older
   }
 });
 
-test('the first frame waits for no snapshots: what is known better afterwards is told', async () => {
+test('the first frame does not wait for snapshots, and the callback fires when finer data has loaded', async () => {
   const { path, shown } = await recorded();
   const { historyAt } = opened(path);
   let told = 0;

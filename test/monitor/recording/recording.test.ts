@@ -8,7 +8,7 @@ import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { eventAt, newPath, opened, recorderAt, seenAt } from '../recordings.ts';
 
-/** Three minutes, a snapshot a second, an event each half minute. */
+/** Records three minutes, with a snapshot every second and an event every 30 seconds. */
 async function threeMinutes(): Promise<{ path: string; served: readonly Snapshot[] }> {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
@@ -22,12 +22,12 @@ async function threeMinutes(): Promise<{ path: string; served: readonly Snapshot
   return { path, served };
 }
 
-/** The moments that can be shown, one after the other. */
+/** Yields the timestamp of every recorded snapshot, oldest first. */
 function* momentsOf(past: Past): Iterable<number> {
   for (let at = past.range?.from ?? null; at !== null; at = past.beside(at, 1)) yield at;
 }
 
-test('every moment shows what was served then, in whatever order it is asked for', async () => {
+test('replay returns the recorded snapshot for every timestamp, in any access order', async () => {
   const { path, served } = await threeMinutes();
   const { past, events, meta, notes } = opened(path);
   expect(past.range).toEqual({ from: now, to: now + 179_000 });
@@ -44,7 +44,7 @@ test('every moment shows what was served then, in whatever order it is asked for
   expect(notes).toEqual([]);
 });
 
-test('only its owner can read it, and one that is there is not written over', async () => {
+test('a recording is readable only by its owner, and an existing file is not overwritten', async () => {
   const { path } = await threeMinutes();
   expect(statSync(path).mode & 0o777).toBe(0o600);
   const before = readFileSync(path);
@@ -52,7 +52,7 @@ test('only its owner can read it, and one that is there is not written over', as
   expect(readFileSync(path)).toEqual(before);
 });
 
-test('figures of the past are those that were known then', async () => {
+test('the metric history at a past time contains only the samples known at that time', async () => {
   const { path } = await threeMinutes();
   const { historyAt } = opened(path);
   const at = (second: number) => historyAt(now + 1_000 * second).series('cpu:paws-etcd1-1');
@@ -71,12 +71,12 @@ test('figures of the past are those that were known then', async () => {
   expect(historyAt(now + 179_000).graph('cpu:paws-etcd1-1', '24h').points.length).toBeGreaterThan(0);
 });
 
-test('after the clock was put back everything can still be gone to, whole minutes later, until there is room', async () => {
+test('after the clock is set back, timestamps are shifted forward by whole minutes so that every snapshot stays reachable', async () => {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
   const hour = 3_600_000;
   for (const ms of [0, 1_000]) publish(seenAt(ms), eventAt(ms, `${ms}`));
-  // What was seen just before is told by the new clock.
+  // An event from just before the clock change is published together with the first snapshot on the new clock.
   publish(seenAt(2_000 - hour), eventAt(1_500, 'before'), eventAt(2_000 - hour, 'after'));
   for (let ms = 3_000; ms <= 70_000; ms += 1_000) publish(seenAt(ms - hour));
   publish(seenAt(90_000));
@@ -86,7 +86,7 @@ test('after the clock was put back everything can still be gone to, whole minute
     ...Array.from({ length: 71 }, (_, second) => 1_000 * second),
     90_000,
   ]);
-  // How long ago anything was is as it was then.
+  // Ages within a snapshot are not affected by the shift.
   const shown = past.snapshotAt(now + 5_000);
   expect(shown?.at).toBe(now + 5_000);
   const ages = (snapshot: Snapshot) =>
@@ -104,7 +104,7 @@ test('after the clock was put back everything can still be gone to, whole minute
   expect(notes).toEqual([expect.stringMatching(/^The clock was put back .* shows 1h later\.$/)]);
 });
 
-test('reports of drills are there as they were told', async () => {
+test('drill reports are stored unchanged in the recording', async () => {
   const path = newPath();
   let tell: (report: unknown) => void = () => {};
   let closed = 0;
@@ -121,7 +121,7 @@ test('reports of drills are there as they were told', async () => {
   expect(opened(path).drills).toEqual([{ drill: 'patroni-leader-kill', verdict: 'passed' }]);
 });
 
-test('what was told before it began is in it, each event once', async () => {
+test('events from before the recording started are included, and each event is stored once', async () => {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
   publish(seenAt(0), eventAt(-5_000, 'before'), eventAt(0, 'first'));
@@ -131,7 +131,7 @@ test('what was told before it began is in it, each event once', async () => {
   expect(opened(path).events.map(({ text }) => text)).toEqual(['before', 'first', 'second']);
 });
 
-/** A few seconds around a key, of a stack that is small enough for every byte to be tried. */
+/** Records a few snapshots around a keyframe, of a stack small enough to test every byte position. */
 async function fewSeconds(): Promise<{ bytes: Buffer; served: readonly Snapshot[] }> {
   const path = newPath();
   const { recorder, publish } = recorderAt(path);
@@ -150,7 +150,9 @@ function openWith(bytes: Uint8Array, path = newPath('damaged')) {
   return { notes: recording.notes, shows };
 }
 
-test('cut off at any byte, it shows what was whole by then, and tells of the rest', { timeout: 30_000 }, async () => {
+test('a file truncated at any byte replays its complete snapshots and reports the rest as skipped', {
+  timeout: 30_000,
+}, async () => {
   const { bytes, served } = await fewSeconds();
   const path = newPath('cut');
   const begins = bytes.indexOf('\n') + 1;
@@ -171,7 +173,7 @@ test('cut off at any byte, it shows what was whole by then, and tells of the res
   expect([...counts]).toEqual([1, 2, 3, 4, 5]);
 });
 
-test('a byte that is wrong costs what stands on it until the next key, and is told', { timeout: 30_000 }, async () => {
+test('a corrupt byte loses only the frames up to the next keyframe and is reported', { timeout: 30_000 }, async () => {
   const { bytes, served } = await fewSeconds();
   const texts = new Set(served.map((snapshot) => JSON.stringify(snapshot)));
   const path = newPath('wrong');
@@ -197,7 +199,7 @@ test.each([
     /by a later paws-top \(format 2, this one reads 1\); update paws-top/,
   ],
   ['no snapshot', 'paws-top recording 1\n', /shows nothing: it was ended before anything was seen$/],
-])('%s gets a message', (_, content, message) => {
+])('opening %s fails with a clear message', (_, content, message) => {
   const path = newPath('odd');
   writeFileSync(path, content);
   expect(() => openRecording(path)).toThrow(
@@ -205,7 +207,7 @@ test.each([
   );
 });
 
-test('so does a file that is not there, a folder, and a pipe that nobody writes into', () => {
+test('a missing file, a directory and a named pipe each fail with a clear message', () => {
   const path = newPath('nothing');
   expect(() => openRecording(path)).toThrow(/there is no such file; name a file that `paws-top record` wrote$/);
   execFileSync('mkfifo', [`${path}.pipe`]);

@@ -11,7 +11,7 @@ import { having, healthySnapshot, now } from '../../helpers/snapshots.ts';
 
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
-/** Each through an encoder and a decoder of its own, as text, so that the order of keys counts. */
+/** Round-trips the snapshots through a new encoder and decoder. Results are JSON text, so that key order is compared too. */
 function through(snapshots: readonly Snapshot[]): { frames: readonly Frame[]; decoded: readonly string[] } {
   const encoder = createSnapshotEncoder();
   const decoder = createSnapshotDecoder();
@@ -19,7 +19,7 @@ function through(snapshots: readonly Snapshot[]): { frames: readonly Frame[]; de
   return { frames, decoded: frames.map((frame) => JSON.stringify(decoder.decode(frame))) };
 }
 
-/** The same stack some ms later, with figures that have moved a little. */
+/** Returns the same stack `ms` later, with slightly changed metrics. */
 function later(snapshot: Snapshot, ms: number): Snapshot {
   return {
     ...snapshot,
@@ -40,7 +40,7 @@ function later(snapshot: Snapshot, ms: number): Snapshot {
   };
 }
 
-test('what comes back is what was put in, situation by situation, without keys between', () => {
+test('a series of different stack states round-trips exactly, with only the first frame as a keyframe', () => {
   const healthy = healthySnapshot();
   const told = [
     healthy,
@@ -59,7 +59,7 @@ test('what comes back is what was put in, situation by situation, without keys b
   expect(frames.map(({ key }) => key)).toEqual(told.map((_, index) => index === 0));
 });
 
-/** Numbers of every sort that figures come in. */
+/** Generates every kind of number that a metric can be. */
 const figure = fc.oneof(
   fc.integer(),
   fc.maxSafeInteger(),
@@ -81,7 +81,7 @@ const figure = fc.oneof(
   fc.integer({ min: 0, max: 1e6 }).map((ms) => now + ms),
 );
 const word = fc.oneof(fc.string(), fc.string({ unit: 'binary' }), fc.constantFrom('__proto__', 'at', '\ud800', ''));
-/** Once V8 (Node 24) has parsed the key `\\`, it takes any other key that begins with an escape for that one. */
+/** After parsing the key `\\`, V8 (Node 24) mistakes any other key that starts with an escape for it. */
 const key = word.filter((text) => !text.includes('\\'));
 const { tree } = fc.letrec<{ tree: unknown }>((again) => ({
   tree: fc.oneof(
@@ -94,7 +94,7 @@ const { tree } = fc.letrec<{ tree: unknown }>((again) => ({
   ),
 }));
 
-test('any values at any place come back as JSON has them, whatever the shape does', () => {
+test('arbitrary values round-trip as they would through JSON, even when the structure changes', () => {
   const snapshot = fc.record({ passed: fc.integer({ min: 0, max: 9_000 }), tree });
   fc.assert(
     fc.property(fc.array(snapshot, { minLength: 1, maxLength: 8 }), (steps) => {
@@ -109,7 +109,7 @@ test('any values at any place come back as JSON has them, whatever the shape doe
   );
 });
 
-test('figures that move within the same shape come back exactly', () => {
+test('numbers that change within the same structure round-trip exactly', () => {
   fc.assert(
     fc.property(fc.array(fc.array(figure, { minLength: 4, maxLength: 4 }), { maxLength: 12 }), (rows) => {
       const told = rows.map((row, index) => ({ at: now + 250 * index, row, same: 'word' }) as unknown as Snapshot);
@@ -121,14 +121,14 @@ test('figures that move within the same shape come back exactly', () => {
   );
 });
 
-test('there is a key each minute, when one is asked for, and when the clock was put back', () => {
+test('a keyframe is written every minute, on request, and after the clock is set back', () => {
   const encoder = createSnapshotEncoder();
   const at = (ms: number, asKey?: boolean) => encoder.encode({ ...healthySnapshot(), at: now + ms }, asKey).key;
   expect([at(0), at(1_000), at(59_999), at(60_000), at(61_000)]).toEqual([true, false, false, true, false]);
   expect([at(62_000, true), at(63_000), at(5_000), at(6_000)]).toEqual([true, false, true, false]);
 });
 
-test('what has not changed is the same object in the next snapshot', () => {
+test('unchanged parts keep their object identity in the next decoded snapshot', () => {
   const decoder = createSnapshotDecoder();
   const encoder = createSnapshotEncoder();
   const healthy = healthySnapshot();
@@ -138,12 +138,12 @@ test('what has not changed is the same object in the next snapshot', () => {
   expect(second.patroni).toBe(first.patroni);
 });
 
-test('a second of usual figures takes less than a kilobyte', () => {
+test('a delta frame with typical metric changes is smaller than one kilobyte', () => {
   const { frames } = through([healthySnapshot(), later(healthySnapshot(), 1_000), later(healthySnapshot(), 2_003)]);
   expect(frames[2]?.bytes.length).toBeLessThan(1_000);
 });
 
-test('frames of somebody else are refused', () => {
+test('invalid frames are rejected', () => {
   expect(() => createSnapshotDecoder().decode({ key: false, bytes: Buffer.from([0, 0]) })).toThrow();
   const decoder = createSnapshotDecoder();
   decoder.decode(createSnapshotEncoder().encode(healthySnapshot()));

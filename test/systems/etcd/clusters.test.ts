@@ -4,7 +4,7 @@ import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { claiming, having } from '../../helpers/situations.ts';
 import { etcdId, healthySnapshot } from '../../helpers/snapshots.ts';
 
-/** An id is made of the advertised address (etcd server/etcdserver/api/membership/member.go), which is this unless told otherwise. */
+/** A member with the default address, from which etcd derives its id (etcd server/etcdserver/api/membership/member.go). */
 const byDefault = (name: string) =>
   claiming('etcd', name, () => ({
     memberId: etcdId('etcd4'),
@@ -20,7 +20,7 @@ const byDefault = (name: string) =>
     ],
   }));
 
-test('two that were started without a word of configuration are two clusters, though they have the same id', () => {
+test('two members with default configuration are separate clusters, although they have the same id', () => {
   const two: Snapshot = having(healthySnapshot({}, { etcd: 2 }), byDefault('etcd1'), byDefault('etcd2'));
   const { verdict, clusters } = report(two);
   expect(clusters?.map(({ name, members }) => [name, members.length])).toEqual([

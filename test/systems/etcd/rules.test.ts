@@ -8,7 +8,7 @@ const texts = (of: ReturnType<typeof report>) =>
   of.verdict.reasons.filter((reason) => reason.system === 'etcd').map((reason) => reason.text);
 const members = ['etcd1', 'etcd2', 'etcd3'];
 
-test('three members that follow one leader are a quorum that can lose one', () => {
+test('three members that follow one leader form a quorum that can lose one member', () => {
   const { etcd } = assess();
   expect(etcd).toMatchObject({ verdict: 'ok', leader: 'etcd2', term: 4 });
   expect(etcd?.quorum).toEqual({ size: 3, needed: 2, healthy: 3, canLose: 1 });
@@ -19,7 +19,7 @@ test('three members that follow one leader are a quorum that can lose one', () =
   ]);
 });
 
-describe('members that do not answer', () => {
+describe('unresponsive members', () => {
   const table: [string, h.Modifier[], string, number, RegExp][] = [
     [
       'stopped',
@@ -62,13 +62,13 @@ describe('members that do not answer', () => {
     expect(result.etcd?.quorum.canLose).toBe(0);
   });
 
-  test('a running container that only we cannot reach does not cost the quorum, as its peers know a leader', () => {
+  test('members that only we cannot reach do not lose the quorum while their peers report a leader', () => {
     const result = assess(h.silent('etcd1'), h.silent('etcd3'));
     expect(result.etcd).toMatchObject({ verdict: 'degraded', leader: 'etcd2' });
     expect(assess(h.silent('etcd1'), h.silent('etcd2'), h.leaderless('etcd3')).etcd?.verdict).toBe('down');
   });
 
-  test('a leader whose container is gone is not the leader any more', () => {
+  test('a leader whose container has stopped is no longer reported as leader', () => {
     const { etcd } = assess(h.stopped('etcd2'));
     expect(etcd?.leader).toBeNull();
     expect(etcd?.members.map((row) => row.leader)).toEqual([false, false, false]);
@@ -76,8 +76,8 @@ describe('members that do not answer', () => {
   });
 });
 
-describe('who leads', () => {
-  test('members that all answer and know no leader are down', () => {
+describe('determining the leader', () => {
+  test('the cluster is down when all members respond and none has a leader', () => {
     const result = assess(h.leaderless(...members));
     expect(result.etcd).toMatchObject({ verdict: 'down', leader: null, quorum: { healthy: 0, canLose: 0 } });
     expect(texts(result)[0]).toBe('etcd has no leader: 3 of 3 voters answer, and none is elected');
@@ -89,7 +89,7 @@ describe('who leads', () => {
     expect(texts(result)).toContain('etcd1 knows no leader');
   });
 
-  test('two leaders of different terms are told apart, the majority counts', () => {
+  test('with two leaders in different terms, the majority wins and the disagreement is reported', () => {
     const newer = () => ({ leaderId: h.etcdId('etcd3'), term: 5 });
     const result = assess(h.claiming('etcd', 'etcd1', newer), h.claiming('etcd', 'etcd3', newer));
     expect(result.etcd).toMatchObject({ leader: 'etcd3', term: 5, verdict: 'degraded', quorum: { healthy: 2 } });
@@ -100,7 +100,7 @@ describe('who leads', () => {
 });
 
 describe('the member list', () => {
-  test('five members can lose two; with two lost, none', () => {
+  test('five members can lose two, and after losing two they can lose no more', () => {
     expect(five().etcd?.quorum).toEqual({ size: 5, needed: 3, healthy: 5, canLose: 2 });
     expect(five(h.stopped('etcd1')).etcd?.quorum.canLose).toBe(1);
     expect(texts(five(h.stopped('etcd1')))[0]).toBe('etcd1 is stopped (exit 137); the cluster still tolerates 1 more');
@@ -111,7 +111,7 @@ describe('the member list', () => {
     expect(five(h.stopped('etcd1'), h.stopped('etcd3'), h.stopped('etcd4')).etcd?.verdict).toBe('down');
   });
 
-  test('a learner never counts', () => {
+  test('a learner never counts towards the quorum', () => {
     const withLearner = members.map((name) =>
       h.claiming('etcd', name, (claim) => ({
         learner: name === 'etcd3',
@@ -129,7 +129,7 @@ describe('the member list', () => {
     expect(assess(...withLearner, h.stopped('etcd1')).etcd?.verdict).toBe('down');
   });
 
-  test('the list of whoever is furthest counts, and voters without a container count against the quorum', () => {
+  test('the member list of the most advanced member is used, and voters without a container count against the quorum', () => {
     const grown = h.claiming('etcd', 'etcd2', (claim) => ({
       raftIndex: claim.raftIndex + 5,
       roster: [
@@ -143,24 +143,24 @@ describe('the member list', () => {
     expect(result.etcd?.members.map((row) => row.lag)).toEqual([5, 0, 5]);
   });
 
-  test('a member that was removed says so', () => {
+  test('a member that was removed from the member list is reported', () => {
     const without = members.map((name) =>
       h.claiming('etcd', name, (claim) => ({ roster: claim.roster?.filter((peer) => peer.name !== 'etcd3') ?? null })),
     );
     expect(texts(assess(...without))).toContain("etcd3 is not in the cluster's member list");
   });
 
-  test('members that cannot be asked for the list are counted as they are', () => {
+  test('without a member list, the discovered members are counted as voters', () => {
     const unknown = members.map((name) => h.claiming('etcd', name, () => ({ roster: null })));
     expect(assess(...unknown).etcd?.quorum).toEqual({ size: 3, needed: 2, healthy: 3, canLose: 1 });
   });
 });
 
-describe('what members say of themselves', () => {
+describe('problems that members report', () => {
   const raised = (alarm: string, by: string) =>
     members.map((name) => h.claiming('etcd', name, () => ({ alarms: [{ memberId: h.etcdId(by), alarm }] })));
 
-  test('out of space is told once, and no member of the cluster takes writes', () => {
+  test('a NOSPACE alarm is reported once, and makes the whole cluster down', () => {
     const result = assess(...raised('NOSPACE', 'etcd1'));
     expect(result.etcd).toMatchObject({ verdict: 'down', quorum: { healthy: 3, canLose: 0 } });
     expect(result.etcd?.members.map((row) => row.alarms)).toEqual([['NOSPACE'], [], []]);
@@ -169,7 +169,7 @@ describe('what members say of themselves', () => {
     ]);
   });
 
-  test('an alarm holds for all as long as anybody who answers knows it', () => {
+  test('an alarm applies to the cluster as long as any responding member reports it', () => {
     const result = assess(...raised('NOSPACE', 'etcd1'), h.silent('etcd1'));
     expect(result.etcd).toMatchObject({ verdict: 'down', quorum: { canLose: 0 } });
     expect(result.etcd?.members[0]?.alarms).toEqual(['NOSPACE']);
@@ -177,7 +177,7 @@ describe('what members say of themselves', () => {
     expect(other.etcd?.members.map((row) => row.alarms)).toEqual([[], [], ['NOSPACE']]);
   });
 
-  test.each(['NOSPACE', 'CORRUPT'])('%s: the Patroni leader stays, and nobody can follow it', (alarm) => {
+  test.each(['NOSPACE', 'CORRUPT'])('%s: the Patroni leader stays, but no failover is possible', (alarm) => {
     const result = assess(...raised(alarm, 'etcd1'));
     expect(result.etcd?.verdict).toBe('down');
     expect(result.patroni).toMatchObject({ verdict: 'degraded', leader: 'patroni2', writable: true, canLose: 0 });
@@ -186,7 +186,7 @@ describe('what members say of themselves', () => {
     );
   });
 
-  test('an alarm that nobody who answers knows is not told as current', () => {
+  test('an alarm known only to an unresponsive member is not treated as active', () => {
     const result = assess(
       h.claiming('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'CORRUPT' }] })),
       h.silent('etcd1'),
@@ -194,7 +194,7 @@ describe('what members say of themselves', () => {
     expect(result.verdict.level).toBe('degraded');
   });
 
-  test('far behind is a reason, a little is not', () => {
+  test('a large Raft lag is reported, and a small one is not', () => {
     const behind = (entries: number) =>
       assess(h.claiming('etcd', 'etcd1', (claim) => ({ raftIndex: claim.raftIndex - entries })));
     expect(behind(400).verdict.level).toBe('ok');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { lastingStack } from '../../helpers/foreign-stack.ts';
 
-// Several members at one address are told apart by their ports, whoever speaks of them.
+// Several members at one address are distinguished by port, including when other members refer to them.
 
 const stack = lastingStack('one-address', {
   'compose.yaml': `
@@ -30,7 +30,7 @@ services:
 `,
 });
 
-test('members in one network namespace are each asked at their own port, and known by it', async () => {
+test('members in one network namespace are each queried on their own port and identified by it', async () => {
   const { redis, sentinel } = await stack.told(
     ({ verdict, sentinel }) => verdict.level === 'ok' && sentinel?.members[0]?.masterSeen === 'main',
   );

@@ -77,7 +77,7 @@ sentinel resolve-hostnames yes
 sentinel monitor main cache1 6379 1
 `;
 
-test('all four systems, each of which takes TLS alone, and asks its clients for a certificate', async () => {
+test('connects to all four systems when they accept only TLS and require a client certificate', async () => {
   await foreignStack(project, {
     ...certificatesFor('etcd', 'db', 'cache1', 'cache2', 'watcher'),
     'compose.yaml': composeFile,
@@ -90,7 +90,7 @@ test('all four systems, each of which takes TLS alone, and asks its clients for 
   expect(sentinel?.members[0]).toMatchObject({ reading: 'ok', masterSeen: 'cache1' });
 });
 
-test('Postgres whose rules take nobody by TLS, though the server has it', async () => {
+test('connects to a PostgreSQL server that supports TLS but whose pg_hba rules reject it', async () => {
   await foreignStack('foreign-plain', {
     ...certificatesFor('db'),
     'compose.yaml': `

@@ -3,7 +3,7 @@ import { commandsOf, option } from '../../../source/systems/find/command.ts';
 
 const programs = (argv: string[], env = {}) => commandsOf(argv, env).map(({ program }) => program);
 
-test('inits, users and entrypoints are seen through', () => {
+test('finds the program behind init wrappers, user switches and entrypoints', () => {
   expect(
     programs(['/sbin/tini', '-g', '--', 'gosu', 'redis', 'env', 'A=1', 'nice', '-n', '5', 'redis-server']),
   ).toEqual(['redis-server']);
@@ -13,7 +13,7 @@ test('inits, users and entrypoints are seen through', () => {
   ]);
 });
 
-test('a shell line is split into its commands, comments and keywords left out', () => {
+test('a shell script is split into its commands, without comments and keywords', () => {
   const script = '# start\nif true; then echo "a; b" && X=1 exec redis-server --port 1; fi';
   expect(commandsOf(['sh', '-ec', script], {}).map(({ program, args }) => [program, ...args])).toEqual([
     ['true'],
@@ -22,7 +22,7 @@ test('a shell line is split into its commands, comments and keywords left out', 
   ]);
 });
 
-test('variables are filled in from the environment, single quotes keep them', () => {
+test('variables are expanded from the environment, except in single quotes', () => {
   const env = { PW: 'a b', PORT: '7000' };
   const script = `redis-server --requirepass "$PW" --port \${PORT:-6379} --dir \${DIR:-/data} '$PW' $UNKNOWN`;
   expect(commandsOf(['bash', '-c', script], env)[0]?.args).toEqual([
@@ -30,7 +30,7 @@ test('variables are filled in from the environment, single quotes keep them', ()
   ]);
 });
 
-test('variables that a script sets are filled in after it, and what it reads stays one word', () => {
+test('variables set by a script are expanded in later commands, and a command substitution stays one argument', () => {
   const script =
     'export KEY="$(cat /run/secrets/key)" PORT=7000\nexec redis-server --requirepass "$KEY" --port $PORT $(cat /x y)';
   expect(commandsOf(['sh', '-c', script], {}).at(-1)?.args).toEqual([
@@ -38,13 +38,13 @@ test('variables that a script sets are filled in after it, and what it reads sta
   ]);
 });
 
-test('nothing and an unfinished line are no commands', () => {
+test('empty input gives no commands, and an unclosed quote is tolerated', () => {
   expect(programs([])).toEqual([]);
   expect(programs(['sh', '-c'])).toEqual([]);
   expect(programs(['sh', '-c', '"unfinished'])).toEqual(['unfinished']);
 });
 
-test('options are read in every spelling, the last one counts', () => {
+test('options are parsed in every form, and the last one wins', () => {
   expect(option(['--port', '1', '--port=2'], 'port')).toBe('2');
   expect(option(['-listen-client-urls=http://x:1'], 'listen-client-urls')).toBe('http://x:1');
   expect(option(['--ports', '1'], 'port')).toBe(null);

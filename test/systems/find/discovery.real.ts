@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => engine?.close());
 
-/** Two answers of a Redis or Sentinel, as they come. */
+/** Sends AUTH and PING to a Redis or Sentinel, and returns the two raw replies. */
 async function ping(port: number | undefined, password: string | null | undefined): Promise<string> {
   const socket = connect(port ?? 0, '127.0.0.1');
   socket.write(`AUTH ${password}\r\nPING\r\n`);
@@ -38,7 +38,7 @@ const imageOf = (service: string) =>
 const idOf = (service: string) =>
   found.topology.containers.find((container) => container.service === service)?.id ?? '';
 
-test('13 containers, three members of each system', () => {
+test('finds 13 containers and three members of each system', () => {
   expect(found.topology.containers.map(({ service }) => service)).toHaveLength(13);
   for (const system of Object.keys(always)) {
     const names = found.topology.members.filter((member) => member.system === system).map(({ name }) => name);
@@ -47,7 +47,7 @@ test('13 containers, three members of each system', () => {
   expect(found.topology.containers.find(({ service }) => service === 'backend')?.role).toBe('backend');
 });
 
-test('every member is published, and somebody listens there', async () => {
+test('every member has a published port that accepts connections', async () => {
   expect(found.access).toHaveLength(12);
   for (const { endpoint } of found.access) {
     expect(endpoint).toMatchObject({ via: 'published', host: '127.0.0.1' });
@@ -57,7 +57,7 @@ test('every member is published, and somebody listens there', async () => {
   }
 });
 
-test('the passwords found are those that the members want', async () => {
+test('the members accept the discovered passwords', async () => {
   for (const service of ['redis2', 'sentinel2']) {
     const access = found.access.find(({ member }) => member.name === service);
     expect(await ping(access?.endpoint?.port, access?.credentials.password)).toBe('+OK\r\n+PONG\r\n');
@@ -69,23 +69,23 @@ test('the passwords found are those that the members want', async () => {
   });
 });
 
-test('a member is reached through the engine as well', async () => {
+test('a member can also be reached by a tunnel through the engine', async () => {
   const password = found.access.find(({ member }) => member.name === 'redis2')?.credentials.password;
   expect(await ping(await tunnelTo(engine, idOf('redis2'), 6379), password)).toBe('+OK\r\n+PONG\r\n');
 });
 
-test('files are read, a missing one is said to be so', async () => {
+test('files can be read from a container, and reading a missing file is rejected', async () => {
   expect(await engine.readFile(idOf('etcd1'), '/etc/os-release')).toContain('ID=debian'); // a link to ../usr/lib
   await expect(engine.readFile(idOf('etcd1'), '/nowhere')).rejects.toMatchObject({ kind: 'rejected' });
 });
 
-test('a process in a container talks through its stdio', async () => {
+test('a process in a container communicates through stdin and stdout', async () => {
   const stream = await engine.exec(idOf('redis1'), ['sh', '-c', 'echo noise >&2; cat']);
   stream.end('there and back');
   expect(await text(stream)).toBe('there and back');
 });
 
-test('memory agrees with what the engine says', async () => {
+test("sampled memory usage agrees with the engine's statistics", async () => {
   const sampler = engine.usage();
   const targets = details.map(({ container, pid }) => ({ id: container.id, pid }));
   await sampler.sample(targets);
@@ -102,7 +102,7 @@ test('memory agrees with what the engine says', async () => {
   }
 });
 
-test('what happens to a container is told by events, and that it is healthy after each pause', async () => {
+test('container changes arrive as events, including a healthy event after each pause', async () => {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const opened = Promise.withResolvers<void>();
@@ -128,7 +128,7 @@ test('what happens to a container is told by events, and that it is healthy afte
   for (const _ of ['once', 'twice']) {
     await sleeper.pause();
     await sleeper.unpause();
-    // A pause this short may be told twice: by the command, and by containerd's late word of it (moby daemon/monitor.go).
+    // A pause this short may be reported twice: by the command and by containerd's late event (moby daemon/monitor.go).
     expect([...new Set(await toldUntilHealthy())]).toEqual(['pause', 'unpause', 'health_status: healthy']);
   }
 });

@@ -7,7 +7,7 @@ import { discover } from '../../../source/systems/find/discovery.ts';
 import { captured, containerWith, fullStack } from '../../engine/containers.ts';
 import { noControl } from '../../helpers/fake-control.ts';
 
-/** An engine of which discovery only needs files; counts how often they are read. */
+/** A fake engine that only serves files, and records which paths are read. */
 function engineWith(files: Record<string, string> = {}, parts: Partial<Engine> = {}): Engine & { reads: string[] } {
   const reads: string[] = [];
   const unused = () => expect.fail('discovery has no use for this');
@@ -46,7 +46,7 @@ const running = (all: ContainerDetails[]) =>
   all.map((details) => ({ ...details, container: { ...details.container, startedAt: 1_000 } }));
 const sentinelConf = { '/data/sentinel.conf': 'port 26379\nrequirepass "from file"\n' };
 
-test('the full stack: 13 containers, 12 members with their ways in and credentials', async () => {
+test('the full stack has 13 containers and 12 members, each with an endpoint and credentials', async () => {
   const { topology, access } = await discover(engineWith(sentinelConf), running(fullStack()), { project: null });
   expect(topology.stack).toBe('paws');
   expect(topology.containers).toHaveLength(13);
@@ -74,14 +74,14 @@ test('the full stack: 13 containers, 12 members with their ways in and credentia
   });
 });
 
-test('a member is known by name, address, and what it calls itself', async () => {
+test("a member's aliases include its name, its address and its configured name", async () => {
   const { topology } = await discover(engineWith(), running(fullStack()), { project: 'paws' });
   expect(topology.members.find(({ name }) => name === 'etcd2')?.aliases).toEqual(
     expect.arrayContaining(['etcd2', 'paws-etcd2-1', '172.28.1.2']),
   );
 });
 
-test('asked again, configuration is not read again, until a container starts anew', async () => {
+test('configuration is cached until the container restarts', async () => {
   const engine = engineWith(sentinelConf);
   const stack = running(fullStack());
   const first = await discover(engine, stack, { project: null });
@@ -96,7 +96,7 @@ test('asked again, configuration is not read again, until a container starts ane
   expect(engine.reads).toHaveLength(reads + 1);
 });
 
-test('a file that cannot be read just now costs its password, not the member, and is asked for again', async () => {
+test('a temporarily unreadable file leaves the member without a password, and is read again next time', async () => {
   const stuck = engineWith({}, { readFile: () => Promise.reject(new StackError('timeout', 'no answer')) });
   const { access } = await discover(stuck, running(fullStack()), { project: null });
   expect(access).toHaveLength(12);
@@ -106,7 +106,7 @@ test('a file that cannot be read just now costs its password, not the member, an
   expect(asked).toBe(3);
 });
 
-test('an engine that runs nothing in a container still tells its files', async () => {
+test('files are still read when the engine rejects commands in containers', async () => {
   const refuse = () => Promise.reject(new StackError('rejected', 'no ps, no cat, or a proxy that only reads'));
   const files = { '/p.yml': 'restapi: { listen: "0.0.0.0:8010" }' };
   const engine = engineWith(files, { processes: refuse, control: { ...noControl, command: refuse } });
@@ -119,7 +119,7 @@ test('an engine that runs nothing in a container still tells its files', async (
   expect(access[0]?.endpoint).toMatchObject({ host: '10.0.0.1', port: 8010 });
 });
 
-test('a Sentinel knows the password of the Redis that it watches, one Patroni that of the others', async () => {
+test('Redis inherits its password from the Sentinel that monitors it, and Patroni from its peers', async () => {
   const on = (address: string) => ({ networks: [{ name: 'p', address, aliases: [] }] });
   const sentinel = { argv: ['redis-sentinel', '/s.conf'], ...on('10.0.0.9') };
   const all = [
@@ -140,7 +140,7 @@ test('a Sentinel knows the password of the Redis that it watches, one Patroni th
   });
 });
 
-test('the superuser of one Patroni cluster is not tried at another', async () => {
+test('the superuser password of one Patroni cluster is not used for another', async () => {
   const patroni = (service: string, env: Record<string, string>) => member('p', service, { argv: ['patroni'], env });
   const all = [
     patroni('a1', { PATRONI_SCOPE: 'a', PATRONI_SUPERUSER_PASSWORD: 'of a' }),
@@ -151,14 +151,14 @@ test('the superuser of one Patroni cluster is not tried at another', async () =>
   expect(access.map(({ postgres }) => postgres?.credentials.password)).toEqual(['of a', 'of a', null]);
 });
 
-test('in the network of the machine nobody else is taken for a member', async () => {
+test("on the host network, other programs' ports are not mistaken for the member's port", async () => {
   const onHost = member('p', 'cache', { networks: [{ name: 'host', address: null, aliases: [] }] });
   const machine = engineWith({}, { listening: async () => [22, 631] });
   const { access } = await discover(machine, [onHost], { project: 'p' });
   expect(access[0]?.endpoint?.port).toBe(6379);
 });
 
-test('who is said to want TLS is shown the certificate that it asks for', async () => {
+test('a member with TLS enabled in the project file is sent the client certificate that it requires', async () => {
   const store = member('p', 'store', {
     argv: ['etcd'],
     labels: { 'com.docker.compose.project.working_dir': '/p' },
@@ -182,7 +182,7 @@ test('a killed container is still a member', async () => {
   expect(access.find(({ member }) => member.name === 'redis1')?.endpoint).toMatchObject({ port: 6379 });
 });
 
-test('what the roster expects and no container stands for is missing', async () => {
+test('an expected service without a container is reported as missing', async () => {
   const stack = running(fullStack()).filter(
     ({ container }) => !['redis2', 'backend'].includes(container.service ?? ''),
   );
@@ -217,7 +217,7 @@ const member = (project: string | null, service: string, rest: Parameters<typeof
 const stackOf = async (all: ContainerDetails[], project: string | null = null) =>
   (await discover(engineWith(), all, { project })).topology;
 
-test('the project with the most members is chosen; between equals ours, then by name', async () => {
+test('the project with the most members is chosen, with ties going to the shipped stack and then by name', async () => {
   const one = [member('zoo', 'a'), member('zoo', 'b'), member('paws', 'a')];
   expect((await stackOf(one)).stack).toBe('zoo');
   expect((await stackOf([member('abc', 'a'), member('paws', 'a')])).stack).toBe('paws');
@@ -225,13 +225,13 @@ test('the project with the most members is chosen; between equals ours, then by 
   expect((await stackOf(one, 'paws')).members).toHaveLength(1);
 });
 
-test('with nothing to watch the topology is empty', async () => {
+test('the topology is empty when there is nothing to monitor', async () => {
   expect(await stackOf([])).toEqual({ stack: '', profile: null, containers: [], members: [] });
   expect(await stackOf([member('web', 'nginx', { argv: ['nginx'] })])).toMatchObject({ stack: '', members: [] });
   expect(await stackOf([member('paws', 'a')], 'other')).toMatchObject({ stack: 'other', containers: [] });
 });
 
-test('containers outside of any project are a group, with what shares their network', async () => {
+test('containers without a project form a group with the containers on their network', async () => {
   const on = (name: string) => [{ name, address: '10.0.0.1', aliases: [] }];
   const loose = [
     member(null, 'r1', { networks: on('demo'), container: { service: null, name: 'r1' } }),
@@ -247,7 +247,7 @@ test('containers outside of any project are a group, with what shares their netw
   expect(topology.members.map(({ name }) => name)).toEqual(['r1']);
 });
 
-test("what was started by hand on a stack's network does not hide that stack", async () => {
+test("a container started by hand on a stack's network does not hide that stack", async () => {
   const networks = [{ name: 'demo', address: '10.0.0.1', aliases: [] }];
   const loose = member(null, 'r1', { networks, container: { service: null, name: 'r1' } });
   const topology = await stackOf([loose, member('demo', 'a', { networks })], 'demo');
@@ -262,7 +262,7 @@ test('containers of `compose run` are left out', async () => {
   expect((await stackOf([member('p', 'a'), console])).containers.map(({ name }) => name)).toEqual(['p-a-1']);
 });
 
-test('a scaled service is told apart by container, and the shared name is nobody’s', async () => {
+test('the replicas of a scaled service are named after their containers, and none gets the service name as an alias', async () => {
   const scaled = [1, 2].map((n) =>
     member('p', 'cache', { container: { id: `${n}`, name: `p-cache-${n}` }, hostname: `h${n}` }),
   );
@@ -273,7 +273,7 @@ test('a scaled service is told apart by container, and the shared name is nobody
   ]);
 });
 
-test('of a container and the one that replaces it only the newer counts', async () => {
+test('of a container and its replacement, only the newer one is listed', async () => {
   const labels = { 'com.docker.compose.container-number': '1' };
   const old = member('p', 'a', {
     labels,
@@ -283,12 +283,12 @@ test('of a container and the one that replaces it only the newer counts', async 
   expect((await stackOf([young, old])).containers.map(({ id }) => id)).toEqual(['new']);
 });
 
-test('names sort as people count', async () => {
+test('names are sorted in natural numeric order', async () => {
   const { members } = await stackOf([10, 9, 1].map((n) => member('p', `redis${n}`)));
   expect(members.map(({ name }) => name)).toEqual(['redis1', 'redis9', 'redis10']);
 });
 
-test('a proxy that lets nobody in is a container, and nobody to ask', async () => {
+test('a proxy without a stats page is listed as a container but not as a member', async () => {
   const proxy = member('shop', 'proxy', { argv: ['haproxy', '-f', '/haproxy.cfg'] });
   const cfg = (stats: string) =>
     engineWith({ '/haproxy.cfg': `listen db\n  bind :5000\n  server a 10.0.0.1:5432\n${stats}` });

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { etcdService, foreignStack, patroniFile, wellReport } from '../../helpers/foreign-stack.ts';
 import { eventually, status } from '../../helpers/stack.ts';
 
-// Stacks as others write them, each with what makes it hard to see what is in it.
+// Third-party stacks, each with a quirk that makes discovery difficult.
 
-test('Patroni that shows the port of its Postgres alone, and is told its own by a script', async () => {
+test('discovers a Patroni that publishes only the Postgres port and gets its REST port from a script', async () => {
   await foreignStack('foreign-ports', {
     'compose.yaml': `
 services:${etcdService}
@@ -27,7 +27,7 @@ const main = `
     image: paws-top/redis
     command: [sh, -c, "echo 'user default on #${hashed} ~* &* +@all' > /tmp/a; exec redis-server --aclfile /tmp/a"]`;
 
-test("the password of a Redis master is its replica's masterauth", async () => {
+test('uses the masterauth of a replica as the password of its Redis master', async () => {
   await foreignStack('foreign-masterauth', {
     'compose.yaml': `
 services:${main}
@@ -38,7 +38,7 @@ services:${main}
   expect((await wellReport('foreign-masterauth')).redis).toMatchObject({ master: 'main' });
 });
 
-test('a Redis master that lets us not in works for its replica: it is not down', async () => {
+test('a Redis master that rejects paws-top but serves its replica is degraded, not down', async () => {
   await foreignStack('foreign-refusing', {
     'compose.yaml': `
 services:${main}
@@ -62,7 +62,7 @@ services:${main}
   });
 });
 
-test('Redis whose password is a secret: read by a script, or written into a file in memory at the start', async () => {
+test('finds a Redis password in a secret that a script reads or writes to a tmpfs file at startup', async () => {
   await foreignStack('foreign-secrets', {
     'compose.yaml': `
 services:
@@ -96,7 +96,7 @@ secrets: { key: { file: ./key } }`,
   });
 });
 
-test('etcd with a port of its own for HTTP', async () => {
+test('discovers an etcd with a separate HTTP port', async () => {
   await foreignStack('foreign-grpc', {
     'compose.yaml': `
 services:${etcdService} --listen-client-http-urls http://0.0.0.0:2381`,
@@ -104,7 +104,7 @@ services:${etcdService} --listen-client-http-urls http://0.0.0.0:2381`,
   expect((await wellReport('foreign-grpc')).etcd).toMatchObject({ leader: 'etcd' });
 });
 
-test('Patroni that goes by another name, as the keys in its etcd have it', async () => {
+test('discovers a renamed Patroni executable from its member key in etcd', async () => {
   await foreignStack('foreign-named', {
     'compose.yaml': `
 services:${etcdService}
@@ -125,7 +125,7 @@ services:${etcdService}
   expect(members).toMatchObject([{ name: 'store', reading: 'ok', postgres: { reading: 'ok' } }]);
 });
 
-test('Patroni behind a script, on other ports, in an image that is named after the folder', async () => {
+test('discovers a Patroni started by a script, on non-default ports, in an image named after the directory', async () => {
   await foreignStack('student-app-test', {
     'compose.yaml': `
 services:${etcdService}

@@ -4,7 +4,7 @@ import { turnstile } from '../../drills/turnstile.ts';
 import { containerWith } from '../../engine/containers.ts';
 import { unseen } from './unseen.ts';
 
-/** Systems whose words and programs are on the lists of what is certainly no member. */
+/** Creates an additional system whose keywords and program are on the lists of known non-members. */
 const further = (program: string, port: number): System => ({
   ...turnstile,
   find: { ...unseen, runs: (command) => command.program === program, words: [program], ports: [port] },
@@ -37,6 +37,6 @@ test.each([
   ['not what serves it', 'acme/haproxy-exporter', ['/srv/boot'], [8404], null],
   ['not what it runs beside', 'redis:8', ['redis-server'], [6379], 'redis'],
   ['not an image of two, of which one is no member', 'acme/redis-api', ['/srv/boot'], [6379], null],
-])('a further system is recognised %s', (_, image, argv, ports, role) => {
+])('recognises an additional system: %s', (_, image, argv, ports, role) => {
   expect(recognise(containerWith({ container: { image }, argv, ports: ports.map(port) }))).toBe(role);
 });

@@ -7,7 +7,7 @@ import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { survey } from '../../../source/systems/find/survey.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
-/** A container of somebody's own image, of which only its processes tell that it is a Redis. */
+/** A container with a custom image, which only its process list identifies as Redis. */
 const supervised = (rest: Partial<ContainerDetails['container']> = {}): ContainerDetails => {
   const base = details('db');
   const container = { ...base.container, image: 'shop/db', startedAt: Date.now() - 1_000, ...rest };
@@ -22,7 +22,7 @@ const runningRedis = async () => {
 };
 
 test.each(['exited', 'paused'] as const)(
-  'what only its processes tell is remembered of one that is %s',
+  'remembers a member identified by its processes when its container is %s',
   async (state) => {
     const { engine, look } = await runningRedis();
     const before = supervised();
@@ -35,7 +35,7 @@ test.each(['exited', 'paused'] as const)(
   },
 );
 
-test('an engine that is late once does not take a member away', async () => {
+test('keeps a member when the engine times out once', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   try {
     const { engine, look } = await runningRedis();
@@ -51,7 +51,7 @@ test('an engine that is late once does not take a member away', async () => {
   }
 });
 
-test('whom its key in etcd named is remembered when nobody tells of it any more', async () => {
+test('remembers a member discovered from its etcd key when etcd is no longer available', async () => {
   const base64 = (text: string) => Buffer.from(text).toString('base64');
   const kvs = ['a', 'b'].map((scope) => ({
     key: base64(`/service/${scope}/members/first`),
@@ -78,7 +78,7 @@ test('whom its key in etcd named is remembered when nobody tells of it any more'
   expect(await look(silent('pg-a', 'exited'), silent('pg-b'), silent('web'))).toEqual(members);
 });
 
-test('who crashes at its start is what its image says', async () => {
+test('identifies a container that crashes at startup by its image', async () => {
   const { engine, look } = await runningRedis();
   engine.processes = async () => [{ owner: '0:0', argv: ['bash', '/srv/boot'] }];
   expect(await look(supervised({ image: 'shop/redis' }))).toEqual(['db']);

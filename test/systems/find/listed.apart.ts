@@ -5,7 +5,7 @@ import { runCli } from '../../helpers/cli.ts';
 import { lastingStack } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
 
-// Members of which nothing is known but their addresses: paws-top is told of no engine, and none is there where it looks.
+// Members known only by address: paws-top is given no container engine and cannot find one.
 
 const project = 'listed';
 const database = (name: string) =>
@@ -47,7 +47,7 @@ const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock', BOSS: 'hidden1', CACHE
 const fileIn = async () => join(await stack.folder(), 'members.yaml');
 const run = async (...words: string[]) => runCli([...words, '--config', await fileIn()], { env });
 
-test('members that a file names are watched, and a switchover is measured', async () => {
+test('monitors the members listed in a config file and measures a switchover', async () => {
   const [etcd, pg1, pg2, cache] = await Promise.all(['etcd', 'pg1', 'pg2', 'cache'].map(addressOf));
   await stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
   writeFileSync(
@@ -74,7 +74,7 @@ redis: { members: ["${cache}"], password: "\${CACHE}" }
   expect(drill.systems[0]).toMatchObject({ leaderBefore: report.patroni.leader, writes: { lost: 0 } });
 });
 
-test('what takes an engine says so', async () => {
+test('a drill that needs a container engine fails with an explanation', async () => {
   const { stdout, code } = await run('drill', 'patroni-leader-kill', '--yes-remote');
   expect(code).toBe(2);
   expect(stdout).toContain('is known by its address alone: this needs the engine that its container runs on');

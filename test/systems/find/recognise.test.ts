@@ -300,7 +300,7 @@ test.each<[string, string[], ContainerRole]>([
   ['Redis by the title that it gives itself', ['bash /boot', 'redis-server *:6379'], 'redis'],
   ['a Sentinel by its title', ['bash /boot', 'redis-server *:26379 [sentinel]'], 'sentinel'],
   ['a template that runs nothing, whatever its image is called', ['bash /boot', 'sleep infinity'], null],
-])('what runs in it decides: %s', (_, lines, role) => {
+])('the running processes determine the role: %s', (_, lines, role) => {
   const details = containerWith({ container: { image: 'my-patroni-template' }, argv: ['supervisord', '-n'] });
   expect(recognise({ ...details, processes: running(...lines) })).toBe(role);
   const young = { ...details.container, startedAt: Date.now() };
@@ -312,12 +312,12 @@ test.each([
   ['student-app', 'student-app_patroni'],
   [null, 'student-app-patroni'],
   ['patroni-test', 'patroni-test-redis'],
-])('the name of a folder, %s, does not make a helper of %s', (project, image) => {
+])('the project name %s does not cause the image %s to be classified as a helper', (project, image) => {
   const role = image.includes('redis') ? 'redis' : 'patroni';
   expect(recognise(containerWith({ container: { project, image }, argv: ['/srv/boot'] }))).toBe(role);
 });
 
-test('names that people give mean nothing', () => {
+test('ignores user-chosen container and service names', () => {
   const named = containerWith({
     container: { name: 'redis-master', service: 'redis', image: 'busybox' },
     argv: ['httpd', '-f'],

@@ -20,7 +20,7 @@ exec redis-server /tmp/sentinel.conf --sentinel
 `,
 });
 
-test('two systems in one container are two members', async () => {
+test('two systems in one container are discovered as two members', async () => {
   const { redis, sentinel, containers } = await stack.told(
     ({ verdict, redis }) => verdict.level === 'ok' && redis?.masterName === 'shop',
   );

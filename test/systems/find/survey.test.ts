@@ -40,26 +40,26 @@ const store = (labels = {}) => container('store', 'registry.example/coreos/etcd'
 const cache = () => container('cache', 'redis', ['redis-server']);
 const copy = () => container('copy', 'redis', ['redis-server', '--replicaof', 'cache', '6379']);
 
-test('the profile is the smallest that has everything that exists', async () => {
+test('the active profile is the smallest one that includes all existing containers', async () => {
   expect((await look(store(), cache())).profile).toBe('small');
   expect((await look(store(), cache(), copy())).profile).toBe('large');
 });
 
-test('a member of the active profile that has no container is missing, not gone', async () => {
+test('a member of the active profile without a container is reported as missing', async () => {
   const { profile, containers, members } = await look(store(), copy());
   expect(profile).toBe('large');
   expect(containers.find(({ service }) => service === 'cache')).toMatchObject({ state: 'missing', role: 'redis' });
   expect(members.map(({ name }) => name)).toEqual(['store', 'cache', 'copy']);
 });
 
-test('where the compose file cannot be read, what exists is all that is expected', async () => {
+test('expects only the existing containers if the compose file cannot be read', async () => {
   const elsewhere = { 'com.docker.compose.project.config_files': '/another/machine/compose.yaml' };
   const { profile, members } = await look(store(elsewhere));
   expect(profile).toBeNull();
   expect(members.map(({ name }) => name)).toEqual(['store']);
 });
 
-test('what the project says of itself counts before what is found', async () => {
+test('the project config file overrides auto-discovery', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   const odd = container('odd', 'shop/odd', ['run-it'], inFolder);
   const other = container('other', 'redis', ['redis-server'], inFolder);
@@ -79,7 +79,7 @@ etcd: ["203.0.113.7:2379"]
   expect(access.at(-1)?.endpoint).toEqual({ via: 'address', host: '203.0.113.7', port: 2379 });
 });
 
-test('what is said as it is found changes nothing', async () => {
+test('configuring one system of a container keeps the other discovered systems', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   const ports = [2379, 8008, 8009].map((port) => ({ port, hostPort: port, hostIp: '' }));
   const node = { ...container('node', 'shop/node', ['supervisord'], inFolder), ports };
@@ -97,7 +97,7 @@ test('what is said as it is found changes nothing', async () => {
   expect(await ways()).toEqual(['etcd 2379', 'patroni 8009']);
 });
 
-test('what is missing is what it was said to be', async () => {
+test('a service without a container gets its system from the config file', async () => {
   writeFileSync(join(folder, 'compose.yaml'), 'services: { odd: { image: shop/odd }, cache: { image: redis } }');
   writeFileSync(join(folder, '.paws-top.yaml'), 'services: { odd: etcd }');
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
@@ -105,7 +105,7 @@ test('what is missing is what it was said to be', async () => {
   expect(members.map(({ system, name }) => `${system} ${name}`)).toEqual(['etcd odd', 'redis cache']);
 });
 
-test('what init writes lies beside the compose file, and changes nothing', async () => {
+test('init writes its file next to the compose file, and that file does not change discovery', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   const shop = container('shop', 'shop', ['node', 'shop.js'], { ...inFolder, 'paws-top.system': 'backend' });
   const all = [shop, container('web', 'nginx', ['nginx'], inFolder), container('cache', 'redis', ['run-it'], inFolder)];
@@ -117,14 +117,14 @@ test('what init writes lies beside the compose file, and changes nothing', async
   expect(before.containers.map(({ role }) => role)).toEqual(['redis', 'backend', 'etcd', null]);
 });
 
-test('a member that has a container after all is there once', async () => {
+test('a member that is both listed by address and found as a container appears once', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   writeFileSync(join(folder, '.paws-top.yaml'), 'redis: { members: { cache: "10.0.0.1", far: "10.0.0.2" } }');
   const { members } = await look(container('cache', 'redis', ['redis-server'], inFolder));
   expect(members.filter(({ system }) => system === 'redis').map(({ name }) => name)).toEqual(['cache', 'far']);
 });
 
-test('an application is told by its own word, and a file may end in .yml', async () => {
+test('the config file can mark a service as a backend and may end in .yml', async () => {
   const shop = container('shop', 'shop', ['node', 'shop.js'], { 'com.docker.compose.project.working_dir': folder });
   writeFileSync(join(folder, '.paws-top.yml'), 'services: { shop: backend }');
   const { containers } = await look(shop, cache());
@@ -136,12 +136,12 @@ test.each([
   ['redis: { password: x }', /"redis.members" is missing/],
   ['redis: { members: [a], password: $NO_SUCH_VARIABLE }', /"redis.password" names a variable that is not set/],
   ['- a list', /line 1: the file must be a mapping/],
-])('%s is refused in words', async (text, why) => {
+])('rejects the config %s with a clear error', async (text, why) => {
   writeFileSync(join(folder, '.paws-top.yaml'), text);
   await expect(look(store({ 'com.docker.compose.project.working_dir': folder }))).rejects.toThrow(why);
 });
 
-test('what another project says of itself does not count for the one that is watched', async () => {
+test('ignores the config file of a project that is not being monitored', async () => {
   writeFileSync(join(folder, '.paws-top.yaml'), 'etcd: ["203.0.113.7:2379"]');
   const other = container('other', 'redis', ['redis-server'], { 'com.docker.compose.project.working_dir': folder });
   const supervised = ['a', 'b'].map((name) => {

@@ -1,6 +1,6 @@
 import type { Finding } from '../../../source/systems/find/finding.ts';
 
-/** Of a system that is in no container: nothing is recognised as it. */
+/** Discovery rules that match no container. */
 export const unseen: Finding = {
   runs: () => false,
   words: [],

@@ -10,7 +10,7 @@ db,BACKEND,4,7,UP,,1,,,,
 empty,BACKEND,0,0,UP,,1,,,,
 `;
 
-test('who gets what comes now, and why the others do not', () => {
+test('parses which servers receive traffic and the check results of the others', () => {
   const { routes } = parseStats(csv, { routes: {} }, 'haproxy');
   expect(routes).toHaveLength(1);
   const [db] = routes;
@@ -23,6 +23,6 @@ test('who gets what comes now, and why the others do not', () => {
   expect(db && receivers(db).map(({ name }) => name)).toEqual(['pg2']);
 });
 
-test('something else at that address is said to be that', () => {
+test('a response that is not HAProxy statistics throws an error', () => {
   expect(() => parseStats('<html>', { routes: {} }, 'haproxy')).toThrow(/haproxy/);
 });

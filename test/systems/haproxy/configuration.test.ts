@@ -5,7 +5,7 @@ const parse = (text: string, env: Record<string, string> = {}) => parseHaproxy(t
 const route = (lines: string, above = '') =>
   parse(`${above}\nlisten db\n  bind :5000\n${lines}\n  server a 10.0.0.1:5432 check`).routes.db;
 
-test('where the statistics are, and what they want to know of us', () => {
+test('finds the address and credentials of the statistics page', () => {
   const text = `
 frontend stats
   bind 0.0.0.0:7000 ssl crt /x.pem
@@ -34,11 +34,11 @@ test.each([
   ['  option httpchk GET /health', null],
   ['  option tcp-check\n  tcp-check send info\\ replication\\r\\n\n  tcp-check expect string role:master', 'writes'],
   ['  option pgsql-check user x', null],
-])('whom a check lets through: %s', (lines, wants) => {
+])('infers from the health check whether a route is for reads or writes: %s', (lines, wants) => {
   expect(route(lines)?.wants).toBe(wants);
 });
 
-test('how long a change takes to be noticed', () => {
+test('computes how long a server takes to be marked up', () => {
   expect(route('  default-server inter 3s fall 3 rise 2 on-marked-down shutdown-sessions')).toMatchObject({
     inAfterMs: 6_000,
   });
@@ -46,11 +46,11 @@ test('how long a change takes to be noticed', () => {
     inAfterMs: 1_000,
     wants: 'writes',
   });
-  // What HAProxy itself takes where nothing is said.
+  // HAProxy's defaults apply if nothing is configured.
   expect(route('')).toMatchObject({ inAfterMs: 4_000 });
 });
 
-test('a backend behind a frontend, named defaults, and a file as Windows saves it', () => {
+test('parses a backend behind a frontend, named defaults, a BOM and CRLF line endings', () => {
   const text = `\uFEFFdefaults slow
   default-server inter 10s
 defaults
@@ -72,11 +72,11 @@ test.each([
   ['tcp-check expect binary 726f6c653a6d6173746572', 'writes'],
   ['tcp-check expect rstring role:master|role:slave', null],
   ['tcp-check expect string +PONG comment role:master', null],
-])('the role in a Redis check: %s', (lines, wants) => {
+])('infers the role from a Redis health check: %s', (lines, wants) => {
   expect(route(`option tcp-check\n${lines}`, 'defaults\noption httpchk')?.wants).toBe(wants);
 });
 
-test('a check that expects a refusal does not pass the primary', () => {
+test('a check that expects status 503 from /primary selects the replicas', () => {
   expect(route('option httpchk GET /primary\nhttp-check expect status 503')?.wants).toBe('reads');
   expect(route('option httpchk GET /primary\nhttp-check expect status 200')?.wants).toBe('writes');
 });
@@ -86,7 +86,7 @@ test.each([
   ['default-server inter 10s fastinter 1s rise 4', 13_000],
   ['default-server inter 10s downinter 2s fastinter 500 rise 3', 3_000],
   ['server first 10.0.0.2:5432 check inter 1s\ndefault-server inter 5s', 10_000],
-])('a server that is down comes up by downinter and fastinter: %s', (lines, inAfterMs) => {
+])('uses downinter and fastinter for the time until a server is marked up: %s', (lines, inAfterMs) => {
   expect(route(lines)?.inAfterMs).toBe(inAfterMs);
 });
 
@@ -95,7 +95,7 @@ test('statistics in defaults are served only by proxies in HTTP mode', () => {
   expect(parse(text).stats).toMatchObject({ port: 8080, uri: '/s' });
 });
 
-test('the port of a backend that use_backend chooses', () => {
+test('finds the port of a backend selected by use_backend', () => {
   const text = `
 frontend fallback
   bind :4000

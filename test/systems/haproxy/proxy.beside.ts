@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 
 const list = (path: string) => readdir(path).catch(() => []);
-/** As the engine does it, which answers a read of a folder with its first file. */
+/** Like the engine, returns the first file when asked to read a directory. */
 const readFirst = async (path: string) => readFile(join(path, (await list(path))[0] ?? ''), 'utf8').catch(() => null);
 const read = Object.assign(readFirst, { list });
 const poll = <T>(ask: () => T) => expect.poll(ask, { timeout: 15_000 });
@@ -32,7 +32,7 @@ async function member(leads: boolean) {
   return role;
 }
 
-/** Several files, with inherited defaults, statistics in a backend, server templates and use_backend. */
+/** Starts HAProxy with several config files, inherited defaults, statistics in a backend, server templates and use_backend. */
 async function proxy({ admin = 'stats admin if TRUE', timing = 'inter 100 rise 1 fall 1' } = {}) {
   const [one, two] = [await member(true), await member(false)];
   const [statsPort, otherPort, writesPort] = [await freePort(), await freePort(), await freePort()];
@@ -77,7 +77,7 @@ frontend admin from web
   return { ...operator, server, files, one, two, door, doorOf, writesPort, row, receivers };
 }
 
-test('a configuration is found in several files and in a folder', async () => {
+test('reads a configuration from several files or from a directory', async () => {
   const { server, door, doorOf, writesPort, row } = await proxy();
   expect(door).toMatchObject({ port: server.port, path: '/page', told: { primary: { port: writesPort } } });
   expect(await doorOf(['-f', server.folder])).toEqual(door);
@@ -86,7 +86,7 @@ test('a configuration is found in several files and in a folder', async () => {
   expect((await row())?.withheld).toBeUndefined();
 });
 
-test('the drain of a server that is DOWN succeeds, is reported, and is ended by "Server back"', async () => {
+test('draining a server that is DOWN succeeds, is reported, and is undone by "Server back"', async () => {
   const { act, look, row, receivers, two, journal } = await proxy();
   const input = 'primary/patroni2';
   await act('haproxy.drain', { input });

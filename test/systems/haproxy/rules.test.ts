@@ -3,7 +3,7 @@ import { report } from '../../../source/stack/assess.ts';
 import { haproxyMember } from '../../helpers/proxies.ts';
 import { container, having, healthySnapshot, silent } from '../../helpers/snapshots.ts';
 
-/** patroni2 leads in the healthy stack. */
+/** Adds HAProxy to the healthy stack, in which patroni2 is the leader. */
 const withHaproxy = (...given: Parameters<typeof haproxyMember>) => {
   const healthy = healthySnapshot();
   return {
@@ -15,7 +15,7 @@ const withHaproxy = (...given: Parameters<typeof haproxyMember>) => {
 const said = (snapshot: Parameters<typeof report>[0]) =>
   report(snapshot).verdict.reasons.map(({ level, text }) => `${level}: ${text}`);
 
-test('writes go to who leads, and to nobody else', () => {
+test('reports no problem when writes go only to the leader', () => {
   expect(said(withHaproxy('patroni2'))).toEqual([]);
   expect(report(withHaproxy('patroni2')).haproxy?.members[0]?.routes).toEqual([
     { name: 'primary', wants: 'writes', to: ['patroni2'], sessions: 3, queued: 0 },
@@ -23,7 +23,7 @@ test('writes go to who leads, and to nobody else', () => {
   expect(report(healthySnapshot())).not.toHaveProperty('haproxy');
 });
 
-test('writes that go to another than the leader', () => {
+test('is degraded when writes go to a member that is not the leader', () => {
   expect(said(withHaproxy('patroni3'))).toEqual([
     'degraded: haproxy sends writes (primary) to patroni3, but patroni2 leads',
   ]);
@@ -33,7 +33,7 @@ test('writes that go to another than the leader', () => {
   ]);
 });
 
-test('nobody to send to: writes are out, reads are less', () => {
+test('a route without servers is down for writes and degraded for reads', () => {
   expect(said(withHaproxy(null))).toEqual([
     'down: haproxy has nobody for writes behind primary: no server passes its check',
   ]);
@@ -42,14 +42,14 @@ test('nobody to send to: writes are out, reads are less', () => {
   ]);
 });
 
-test('sessions that a former leader kept', () => {
+test('reports sessions that are still open on a former leader', () => {
   expect(said(withHaproxy('patroni2', {}, { sessions: 1 }))).toEqual([
     'degraded: 1 session of primary is still open at patroni1, but patroni2 leads',
     'degraded: 1 session of primary is still open at patroni3, but patroni2 leads',
   ]);
 });
 
-test('a Patroni that is silent tells nothing of where writes should go', () => {
+test('does not judge the routing of writes while Patroni is unresponsive', () => {
   const quiet = having(
     withHaproxy('patroni3'),
     silent('patroni1', 9_000),

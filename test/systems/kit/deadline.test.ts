@@ -5,7 +5,7 @@ import { withinDeadline } from '../../../source/systems/kit/deadline.ts';
 
 const deadlineMs = 250;
 
-/** Answers over a real socket as soon as it is greeted. */
+/** Resolves with a greeting received over a real socket. Never resolves if `greets` is false. */
 async function greeted(greets: boolean): Promise<string> {
   const server = createServer((socket) => void (greets && socket.end('hello')));
   server.listen(0, '127.0.0.1');
@@ -24,13 +24,13 @@ function keepBusy(ms: number): void {
   while (performance.now() < until);
 }
 
-test('time in which this process could not listen is not held against who answers', async () => {
+test('time during which the event loop is blocked does not count towards the timeout', async () => {
   const answer = withinDeadline(greeted(true), deadlineMs, 'etcd1');
   keepBusy(4 * deadlineMs);
   expect(await answer).toBe('hello');
 });
 
-test('who says nothing misses the deadline, and is named', async () => {
+test('an unresponsive member times out with an error that names it', async () => {
   const startedAt = performance.now();
   await expect(withinDeadline(greeted(false), deadlineMs, 'etcd1')).rejects.toMatchObject({
     kind: 'timeout',

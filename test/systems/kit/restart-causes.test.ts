@@ -3,7 +3,7 @@ import { causeOf, restartCauses } from '../../../source/systems/kit/restart-caus
 
 type Said = readonly [known: 'seen' | 'source', cause: RegExp, ...lines: string[]];
 
-/** What containers say before they end: `seen` of those that were made to, the others from their source. */
+/** Last log lines of crashing containers. `seen` ones were reproduced; `source` ones come from the source code. */
 const said: readonly Said[] = [
   ['seen', /cannot resolve/, '*** FATAL CONFIG FILE ERROR (Redis 8.0.2) ***', "Can't resolve instance hostname."],
   ['seen', /cannot resolve/, "1:X 24 Nov 2026 00:55:27.269 # Failed to resolve hostname 'nosuchhost'"],
@@ -71,12 +71,12 @@ test.each(said.map(([known, cause, ...lines]) => ({ known, cause, lines })))('$k
   expect(causeOf(['something before it', ...lines])?.cause).toMatch(cause);
 });
 
-test('every cause is tried', () => {
+test('the samples cover every known cause', () => {
   const found = new Set(said.map(([, , ...lines]) => causeOf(lines)?.mend));
   expect(restartCauses.map(({ mend }) => mend).filter((mend) => !found.has(mend))).toEqual([]);
 });
 
-test('lines that tell no cause tell none', () => {
+test('returns null for log lines that match no known cause', () => {
   expect(causeOf(['1:C * Configuration loaded', '1:M * Server initialized'])).toBeNull();
   expect(causeOf([])).toBeNull();
 });

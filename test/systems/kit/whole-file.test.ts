@@ -10,7 +10,7 @@ function folder(): string {
   return path;
 }
 
-test('a file has its name only when it is whole, and only its owner reads it', async () => {
+test('the file appears only once it is complete, and only its owner can read it', async () => {
   const path = join(folder(), 'x.sql');
   const result = await writeWhole(path, async (file) => {
     file.write('half');
@@ -23,7 +23,7 @@ test('a file has its name only when it is whole, and only its owner reads it', a
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });
 
-test('what fails leaves nothing, and the file that was there as it was', async () => {
+test('a failed write leaves no partial file and keeps the existing file unchanged', async () => {
   const dir = folder();
   const path = join(dir, 'x.sql');
   writeFileSync(path, 'before');
@@ -36,7 +36,7 @@ test('what fails leaves nothing, and the file that was there as it was', async (
   expect(readFileSync(path, 'utf8')).toBe('before');
 });
 
-test('two at once: the second is told, and takes nothing away', async () => {
+test('a second concurrent write is rejected and does not disturb the first', async () => {
   const path = join(folder(), 'x.sql');
   await writeWhole(path, async (file) => {
     const second = writeWhole(path, async () => expect.fail('it was let in'));
@@ -47,7 +47,7 @@ test('two at once: the second is told, and takes nothing away', async () => {
   expect(readFileSync(path, 'utf8')).toBe('first');
 });
 
-test('where nothing can be written is said before and in the same words', async () => {
+test('an unwritable path is reported by the advance check and by the write', async () => {
   const dir = folder();
   writeFileSync(join(dir, 'file'), '');
   expect(await wayTo(join(dir, 'none', 'x'))).toEqual({ exists: false, obstacle: `there is no folder ${dir}/none` });

@@ -12,7 +12,7 @@ import { ensureImages, eventually } from '../../helpers/stack.ts';
 import { withMeans } from '../../helpers/stack-means.ts';
 import { within } from '../../helpers/within.ts';
 
-// Patroni 3.0.2 does not say its name, nor who streams. The same is told of it as of the newest.
+// Patroni 3.0.2 reports neither its name nor its streaming state. The results must match those for the newest version.
 
 const project = 'debian-12';
 const image = 'paws-test/patroni:debian-12';
@@ -72,14 +72,14 @@ const healthy = (): Promise<NonNullable<Report['patroni']>> =>
     return verdict.level === 'ok' && patroni?.members.length === 2 && patroni.canLose === 1 ? patroni : null;
   }, 100_000);
 
-test('it is ok, streams, and can lose one', async () => {
+test('the cluster is healthy, its replica streams, and it tolerates one failure', async () => {
   const { leader, members } = await healthy();
   expect(members.map(({ name, role, state }) => [name, role, state])).toEqual(
     ['db1', 'db2'].map((name) => (name === leader ? [name, 'leader', 'running'] : [name, 'replica', 'streaming'])),
   );
 });
 
-test('a reinitialised replica is seen to stream again', async () => {
+test('a reinitialised replica is reported as streaming again', async () => {
   const { leader } = await healthy();
   const name = leader === 'db1' ? 'db2' : 'db1';
   const result = await withMeans(async (means) => {

@@ -101,7 +101,7 @@ test('test writes reach no subscriber, no change stream and no event trigger', a
   expect(await server.query('select oid from pg_largeobject_metadata', 'shop')).toEqual([]);
 });
 
-test('test writes wait for the synchronous standby, and one that hangs is not sent again', async () => {
+test('test writes wait for the synchronous standby, and a hanging write is not sent again', async () => {
   const heartbeat = await openHeartbeat('waits');
   await heartbeat.write(1);
   const reset = await configure('synchronous_standby_names', 'absent');
@@ -165,7 +165,7 @@ test('pg_dump by a read-only role works while the heartbeat runs', async () => {
   await heartbeat.remove();
 });
 
-test('writes through a proxy are read back and cleaned in the database that it leads to', async () => {
+test('writes through a proxy are read back and cleaned up in the database that the proxy routes to', async () => {
   await server.query('create database pooled');
   const member = { name: 'proxy1', system: 'proxy', container: 'proxy1', aliases: [] };
   const through = { ...accessAs('postgres', 'pooled'), member } as unknown as Access;

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { report } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 
-/** Patroni's settings could not be had, so that everything is told from what the members say. */
+/** Removes Patroni's settings, so that everything must be inferred from the members' status. */
 const unset = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
   h.claiming('patroni', name, () => ({ settings: null })),
 );
@@ -12,7 +12,7 @@ const assess = (...modifiers: h.Modifier[]) => of({}, ...modifiers);
 const texts = (result: ReturnType<typeof report>) =>
   result.verdict.reasons.filter((reason) => reason.system === 'patroni').map((reason) => reason.text);
 const all = ['patroni1', 'patroni2', 'patroni3'];
-/** As the two others see it once patroni1 was promoted. */
+/** The status that other members report after `name` was promoted. */
 const promoted = (name: string) => (claim: import('../../../source/base/usage.ts').PatroniClaim) => ({
   timeline: 8,
   cluster: claim.cluster && {
@@ -25,7 +25,7 @@ const promoted = (name: string) => (claim: import('../../../source/base/usage.ts
   },
 });
 
-test('a healthy cluster is writable through its leader and can lose one', () => {
+test('a healthy cluster is writable through its leader and tolerates one failure', () => {
   const { patroni } = assess();
   expect(patroni).toMatchObject({
     verdict: 'ok',
@@ -44,11 +44,11 @@ test('a healthy cluster is writable through its leader and can lose one', () => 
   ]);
 });
 
-test("Patroni 3's master is Patroni 4's primary", () => {
+test("treats Patroni 3's master role like Patroni 4's primary", () => {
   expect(of({ patroniVersion: '3.3.1' }).patroni).toEqual(assess().patroni);
 });
 
-test('before Patroni 3.0.4 its leader tells who streams, and who does not', () => {
+test("before Patroni 3.0.4, the leader's streams determine which replicas are streaming", () => {
   const old = { patroniVersion: '3.0.2' };
   const silent = all.map((name) => h.claiming('patroni', name, () => ({ replicationState: null })));
   expect(of(old, ...silent).patroni).toEqual(assess().patroni);
@@ -58,7 +58,7 @@ test('before Patroni 3.0.4 its leader tells who streams, and who does not', () =
   expect(texts(of(old, ...silent, without))).toEqual(['patroni3 (replica) is not streaming: its state is running']);
 });
 
-/** It has received less than the others. */
+/** Makes a replica lag behind the others in received WAL. */
 const lacking = (name: string, bytes: number) =>
   h.claiming('patroni', name, ({ receivedLsn, replayedLsn, cluster }) => ({
     receivedLsn: (receivedLsn ?? 0) - bytes,
@@ -125,7 +125,7 @@ describe('tolerance', () => {
     expect(of(shape, ...modifiers).patroni).toMatchObject({ canLose, syncMode });
   });
 
-  test('one member alone tolerates nothing and is well all the same', () => {
+  test('a single member tolerates no failure but is still healthy', () => {
     expect(of({ patroni: 1, patroniLeader: 'patroni1', syncStandbys: [] }).verdict).toEqual({
       level: 'ok',
       reasons: [],
@@ -133,7 +133,7 @@ describe('tolerance', () => {
   });
 });
 
-describe('members that do not answer', () => {
+describe('unresponsive members', () => {
   const table: [string, h.Modifier[], string, boolean | null, string | null, RegExp][] = [
     [
       'a replica is stopped',
@@ -209,7 +209,7 @@ describe('members that do not answer', () => {
     expect(texts(result).filter((text) => text.includes('patroni2')).length).toBeLessThan(2);
   });
 
-  test("the leader's REST is away, but its Postgres accepts writes", () => {
+  test("is degraded but writable if the leader's REST API is unreachable and its Postgres accepts writes", () => {
     const away: h.Modifier = (snapshot) => ({
       ...snapshot,
       patroni:
@@ -224,7 +224,7 @@ describe('members that do not answer', () => {
     expect(texts(result)).toEqual(['patroni2 (leader) has not answered for 4 s, but its Postgres accepts writes']);
   });
 
-  test('the row of a dead former leader has no role once another leads', () => {
+  test('a dead former leader is no longer shown as leader once another member leads', () => {
     const result = assess(
       h.stopped('patroni2'),
       ...['patroni1', 'patroni3'].map((name) => h.claiming('patroni', name, promoted('patroni1'))),
@@ -234,7 +234,7 @@ describe('members that do not answer', () => {
   });
 });
 
-describe('a DCS leader is not yet a writable primary', () => {
+describe('writability of the member that holds the leader key', () => {
   const table: [string, h.Modifier, boolean | null, string, RegExp][] = [
     ['in recovery', h.postgres('patroni2', { inRecovery: true }), false, 'down', /still in recovery/],
     ['read-only', h.postgres('patroni2', { readOnly: true }), false, 'down', /is read-only/],
@@ -290,7 +290,7 @@ describe('a DCS leader is not yet a writable primary', () => {
     expect(texts(result)[0] ?? '').toMatch(text);
   });
 
-  test('a sync standby that died a moment ago will be replaced, so that is not down yet', () => {
+  test('is only degraded if the sync standby has just died, because Patroni will replace it', () => {
     const waits = h.postgres('patroni2', { waitingForSync: 1, replication: [] });
     expect(assess(h.stopped('patroni1'), waits).patroni).toMatchObject({ writable: null, verdict: 'degraded' });
     expect(assess(h.stopped('patroni1', 137, 20_000), waits).patroni).toMatchObject({
@@ -299,7 +299,7 @@ describe('a DCS leader is not yet a writable primary', () => {
     });
   });
 
-  test('a sync standby by its own word only, which is of a round ago, is none yet', () => {
+  test('a sync standby does not count if only its own outdated status names it as one', () => {
     const late = h.claiming('patroni', 'patroni1', ({ cluster }) => ({
       cluster: cluster && {
         ...cluster,
@@ -309,16 +309,16 @@ describe('a DCS leader is not yet a writable primary', () => {
     expect(texts(assess(late))[0]).toBe('there is no sync standby yet: what is written now stands on the leader alone');
   });
 
-  test('a sync standby that is frozen confirms nothing, though the leader lists it for another minute', () => {
+  test('a frozen sync standby does not count as confirming, although the leader still lists it', () => {
     const frozen = [h.containing('patroni1', { state: 'paused' }), h.postgres('patroni2', { waitingForSync: 3 })];
     expect(assess(...frozen).patroni?.writable).not.toBe(true);
   });
 
-  test('a replica that hangs takes itself for streaming; its leader, who no longer lists it, is right', () => {
+  test('a hung replica that reports streaming is flagged if the leader no longer lists it', () => {
     const leader = h.healthySnapshot().patroni?.find(({ name }) => name === 'patroni2')?.postgres.value;
     const replication = leader?.replication.filter(({ name }) => name !== 'patroni3') ?? [];
     const dropped = h.postgres('patroni2', { replication });
-    // Just started, it is listed a poll later.
+    // A replica that has just started is listed only on the next poll.
     expect(assess(dropped).patroni).toMatchObject({ verdict: 'ok', canLose: 1 });
     const result = assess(dropped, h.postgres('patroni3', { unheardMs: 111_000 }));
     expect(texts(result)).toEqual([
@@ -326,7 +326,7 @@ describe('a DCS leader is not yet a writable primary', () => {
     ]);
   });
 
-  test('who follows by the archive, as its tag nostream says, is well', () => {
+  test('a replica tagged nostream that replicates from the archive is healthy', () => {
     const archive = { state: 'in archive recovery', tags: { nostream: true } };
     const leader = h.healthySnapshot().patroni?.find(({ name }) => name === 'patroni2')?.postgres.value;
     const replication = leader?.replication.filter(({ name }) => name !== 'patroni3') ?? [];
@@ -334,9 +334,9 @@ describe('a DCS leader is not yet a writable primary', () => {
     expect(assess(follows, h.postgres('patroni2', { replication })).patroni?.verdict).toBe('ok');
   });
 
-  describe('without a sync standby that confirms', () => {
+  describe('without a confirming sync standby', () => {
     const unconfirmed = { replication: [] };
-    test('whether it is writable is not known before the next commit', () => {
+    test('writability is unknown until the next commit', () => {
       const result = assess(h.postgres('patroni2', unconfirmed));
       expect(result.patroni).toMatchObject({ leader: 'patroni2', writable: null, verdict: 'degraded' });
       expect(texts(result)[0]).toBe('patroni2 (leader) has no sync standby to confirm: its next commit waits for one');
@@ -353,7 +353,7 @@ describe('a DCS leader is not yet a writable primary', () => {
       });
     });
 
-    test('strict mode waits for anybody', () => {
+    test('in strict mode, a leader without any standby is degraded and its writability is unknown', () => {
       const strict = { profile: 'minimal' };
       const alone = h.having(
         h.healthySnapshot(strict),
@@ -363,13 +363,13 @@ describe('a DCS leader is not yet a writable primary', () => {
     });
   });
 
-  test('nobody holds the key', () => {
+  test('is down if no member holds the leader key', () => {
     const result = assess(h.noLeader);
     expect(result.patroni).toMatchObject({ verdict: 'down', leader: null, writable: false });
     expect(texts(result)).toEqual(['no leader: nobody holds the leader key, so nothing can be written']);
   });
 
-  test('without etcd the leader is told to be on borrowed time, and failsafe mode holds it', () => {
+  test('without etcd, warns that the leader will step down unless failsafe mode is active', () => {
     const lost = [h.stopped('etcd1'), h.stopped('etcd2')];
     expect(texts(assess(...lost))[0]).toMatch(/^patroni2 \(leader\) cannot renew its lock.*gives up leadership/);
     const failsafe = all.map((name) => h.claiming('patroni', name, () => ({ failsafe: true, clusterUnlocked: true })));
@@ -379,33 +379,33 @@ describe('a DCS leader is not yet a writable primary', () => {
   });
 });
 
-describe('who leads', () => {
+describe('determining the leader', () => {
   const blind = (name: string) => h.claiming('patroni', name, () => ({ cluster: null }));
 
-  test('who cannot see the cluster does not vote, unless it is primary itself', () => {
+  test('a member without a cluster view does not vote, unless it is the primary', () => {
     for (const name of all) expect(assess(blind(name)).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2' });
     expect(assess(blind('patroni1'), blind('patroni3')).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2' });
     expect(assess(...all.map(blind)).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2', writable: true });
   });
 
-  test('nobody who answers sees the cluster, and who leads is late: its last word counts', () => {
+  test("uses the leader's last status if it is briefly late and no responsive member has a cluster view", () => {
     const result = assess(blind('patroni1'), blind('patroni3'), h.silent('patroni2', 2000));
     expect(result.patroni).toMatchObject({ leader: 'patroni2', verdict: 'degraded' });
   });
 
-  test('nobody who answers sees the cluster, and one is silent: who leads is unknown, not nobody', () => {
+  test('the leader is unknown, not absent, if one member is unresponsive and the others have no cluster view', () => {
     const result = assess(blind('patroni1'), blind('patroni3'), h.silent('patroni2'));
     expect(result.patroni).toMatchObject({ leader: null, writable: null, verdict: 'unknown' });
     expect(texts(result)[0]).toBe('no Patroni member that answers sees the cluster, so who leads is unknown');
   });
 
-  test('nobody sees the cluster and nobody is primary: that is down', () => {
+  test('is down if no member has a cluster view and none is primary', () => {
     const result = assess(blind('patroni1'), blind('patroni3'), h.stopped('patroni2'));
     expect(result.patroni).toMatchObject({ leader: null, writable: false, verdict: 'down' });
     expect(texts(result)[0]).toBe('no leader: none of its members is primary, so nothing can be written');
   });
 
-  test('a view without a leader says that nobody holds the key', () => {
+  test('a cluster view without a leader means that no member holds the key', () => {
     const empty = all.map((name) =>
       h.claiming('patroni', name, (claim) => ({
         role: 'replica',
@@ -415,7 +415,7 @@ describe('who leads', () => {
     expect(assess(...empty).patroni).toMatchObject({ leader: null, writable: false, verdict: 'down' });
   });
 
-  test('an answer from before the other was promoted makes no second primary', () => {
+  test("a status from before another member's promotion does not count as split brain", () => {
     const split = h.having(
       h.healthySnapshot(),
       h.claiming('patroni', 'patroni1', (claim) => ({
@@ -439,7 +439,7 @@ describe('who leads', () => {
     expect(texts(report(old)).join()).not.toMatch(/both/);
   });
 
-  test('two that accept writes are down, whoever holds the key', () => {
+  test('split brain: two members that accept writes make the cluster down, regardless of the leader key', () => {
     const result = assess(
       h.claiming('patroni', 'patroni1', (claim) => ({
         role: 'primary',
@@ -453,13 +453,13 @@ describe('who leads', () => {
     expect(texts(result)[0]).toBe('patroni1 and patroni2 both accept writes: what one side takes will be lost');
   });
 
-  test('two that only claim to be primary are degraded', () => {
+  test('is degraded if two members report being primary but only one accepts writes', () => {
     const result = assess(h.claiming('patroni', 'patroni3', () => ({ role: 'primary', state: 'running' })));
     expect(result.patroni).toMatchObject({ leader: 'patroni2', verdict: 'degraded' });
     expect(texts(result)).toContain('patroni2 and patroni3 both claim to be primary');
   });
 
-  test('with one voice each, the primary on the higher timeline leads', () => {
+  test('on a tied vote, the primary on the higher timeline is the leader', () => {
     const result = assess(
       h.stopped('patroni3'),
       h.claiming('patroni', 'patroni1', (claim) => ({ ...promoted('patroni1')(claim), role: 'primary', timeline: 8 })),
@@ -467,7 +467,7 @@ describe('who leads', () => {
     expect(result.patroni?.leader).toBe('patroni1');
   });
 
-  test('a leader that is no container here is named as Patroni names it', () => {
+  test('a leader that is not a monitored container is shown by its Patroni name', () => {
     const elsewhere = all.map((name) =>
       h.claiming('patroni', name, (claim) => ({
         role: 'replica',
@@ -494,7 +494,7 @@ describe('who leads', () => {
   });
 });
 
-describe('what members say of themselves', () => {
+describe('problems reported by the members', () => {
   const table: [string, h.Modifier, RegExp][] = [
     [
       'lower timeline',
@@ -528,7 +528,7 @@ describe('what members say of themselves', () => {
     expect(texts(result)).toEqual([expect.stringMatching(text)]);
   });
 
-  test('replay lag is told from 16 MiB on', () => {
+  test('reports replay lag above 16 MiB', () => {
     const behind = (bytes: number) =>
       assess(
         h.postgres('patroni2', {
@@ -557,27 +557,27 @@ describe('what members say of themselves', () => {
     expect(texts(behind(40 * 2 ** 20))).toEqual(['patroni3 (replica) is 40M behind in replay']);
   });
 
-  test('a pause leaves nothing to be elected', () => {
+  test('a cluster in maintenance mode tolerates no failure', () => {
     expect(assess(h.claiming('patroni', 'patroni2', () => ({ paused: true }))).patroni).toMatchObject({
       paused: true,
       canLose: 0,
     });
   });
 
-  test('a pending restart is on the row and no reason', () => {
+  test('a pending restart is shown on the row but does not affect the verdict', () => {
     const result = assess(h.claiming('patroni', 'patroni3', () => ({ pendingRestart: true })));
     expect(result.patroni?.members[2]?.pendingRestart).toBe(true);
     expect(result.verdict.level).toBe('ok');
   });
 
-  test('a Patroni that says `running` of a streaming replica is believed through the streams of its leader', () => {
+  test('a replica that an old Patroni reports as `running` counts as streaming if the leader lists its stream', () => {
     const old = ['patroni1', 'patroni3'].map((name) =>
       h.claiming('patroni', name, () => ({ state: 'running', replicationState: null })),
     );
     expect(of({ patroniVersion: '3.0.2' }, ...old).patroni).toMatchObject({ verdict: 'ok', canLose: 1 });
   });
 
-  test('a standby cluster has a leader and takes no writes, by design', () => {
+  test('a standby cluster is healthy although its leader accepts no writes', () => {
     const standby = [
       h.claiming('patroni', 'patroni2', (claim) => ({
         role: 'standby_leader',
@@ -596,7 +596,7 @@ describe('what members say of themselves', () => {
   });
 });
 
-describe('what Patroni is set to', () => {
+describe("Patroni's synchronous mode setting", () => {
   const set = (settings: import('../../../source/base/usage.ts').PatroniSettings) =>
     ['patroni1', 'patroni2', 'patroni3'].map((name) => h.claiming('patroni', name, () => ({ settings })));
   const on = h.patroniSettings;
@@ -620,14 +620,14 @@ describe('what Patroni is set to', () => {
   test.each([
     ['the key names one, as it does after a start, but Postgres waits for none', [unconfirmed]],
     ['Postgres waits for one, but the key does not name it yet', unnamed],
-  ])('%s: there is none yet', (_, modifiers) => {
+  ])('reports no sync standby yet if %s', (_, modifiers) => {
     expect(look(...set(on), ...modifiers).verdict).toMatchObject({
       level: 'degraded',
       reasons: [{ text: expect.stringContaining('there is no sync standby yet') }],
     });
   });
 
-  test('sync mode that is on but has no sync standby yet is degraded, and says what it means', () => {
+  test('synchronous mode without a sync standby is degraded, and the reason explains the risk', () => {
     const { verdict, patroni } = look(...set(on), ...unnamed, unconfirmed);
     expect(verdict).toMatchObject({
       level: 'degraded',
@@ -636,14 +636,14 @@ describe('what Patroni is set to', () => {
     expect(patroni).toMatchObject({ syncMode: 'on', canLose: 0 });
   });
 
-  test('a leader whose settings have not been read yet is set as the others say', () => {
+  test("uses the other members' settings if the leader's have not been read yet", () => {
     const unread = h.claiming('patroni', 'patroni2', () => ({ settings: null }));
     const { verdict, patroni } = look(...set(on), unread, ...unnamed, unconfirmed);
     expect(verdict.reasons).toMatchObject([{ text: expect.stringContaining('there is no sync standby yet') }]);
     expect(patroni?.syncMode).toBe('on');
   });
 
-  test('with its sync standby it is ok, and alone it has none to name', () => {
+  test('is healthy with a sync standby, and also as a single member without one', () => {
     expect(look(...set(on)).verdict).toEqual({ level: 'ok', reasons: [] });
     const alone = h.having(
       h.healthySnapshot({ profile: 'minimal' }),
@@ -653,7 +653,7 @@ describe('what Patroni is set to', () => {
   });
 });
 
-describe('nobody follows a leader that is gone', () => {
+describe('no failover candidate after the leader is lost', () => {
   const async = { syncMode: 'off', syncStandbys: [] } as const;
   const nofailover = h.claiming('patroni', 'patroni3', () => ({ tags: { nofailover: true } }));
   const far = lacking('patroni1', 48 * 2 ** 20);
@@ -695,7 +695,7 @@ describe('nobody follows a leader that is gone', () => {
   });
 });
 
-test('a slot that nobody reads is told before its WAL is dropped; one of a member that is away is not', () => {
+test('reports an unused slot that retains or has lost WAL, but not the slot of an absent member', () => {
   const slots = ['cdc', 'patroni3', 'lost'].map((name) => ({
     name,
     bytes: name === 'lost' ? null : 200 * 2 ** 20,

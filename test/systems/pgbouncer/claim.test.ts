@@ -3,7 +3,7 @@ import { parsePgbouncer } from '../../../source/systems/pgbouncer/claim.ts';
 
 const console = { database: 'pgbouncer', user: 'pgbouncer', cl_active: 1 };
 
-test('its own console is nobody’s pool', () => {
+test('excludes the admin console from the databases, pools and connections', () => {
   const claim = parsePgbouncer({
     databases: [{ name: 'pgbouncer' }, { name: 'orders', host: '10.0.0.1', paused: 0, disabled: 0, pool_size: 20 }],
     pools: [

@@ -41,7 +41,7 @@ async function pooler(databases: readonly string[], settings = 'pool_mode = tran
   return { ...operator, server, access, client, row };
 }
 
-test('polling writes no errors into its log, and reads the reconnect settings', async () => {
+test('polling logs no errors in PgBouncer and reads the reconnect settings', async () => {
   const { server, look } = await pooler([entry('shop')], 'server_login_retry = 0.5');
   const { snapshot } = await look();
   expect(snapshot.pgbouncer?.[0]?.reading.value?.reconnect).toEqual({ connectTimeoutMs: 15_000, loginRetryMs: 500 });
@@ -82,7 +82,7 @@ test('a pause that would wait for session-mode clients is refused before it hold
   await poll(() => act('pgbouncer.pause')).toContain('is paused');
 });
 
-/** A pause that waits for an open transaction. */
+/** Starts a pause that blocks on an open transaction. */
 async function stuckPause() {
   const its = await pooler([entry('blog'), entry('shop')]);
   await (await its.client('shop')).query('begin');
@@ -141,7 +141,7 @@ async function routeThrough({ server, access }: Awaited<ReturnType<typeof pooler
   return route?.postgres;
 }
 
-test('a drill uses the database that leads to the primary, and a login that the pooler accepts', async () => {
+test('a drill uses the database that routes to the primary, and a login that the pooler accepts', async () => {
   const databases = [entry('another', other), entry('reads', standby), entry('shop')];
   expect(await routeThrough(await pooler(databases))).toMatchObject({ database: 'shop', credentials, pooled: true });
   const appOnly = await pooler([entry('shop')], '', { 'userlist.txt': '"app" "app-password"\n' });
@@ -150,7 +150,7 @@ test('a drill uses the database that leads to the primary, and a login that the 
   expect(await routeThrough(wildcard)).toMatchObject({ database: 'postgres' });
 });
 
-test('a pooler that leads elsewhere says why it cannot be measured', async () => {
+test('a pooler that routes to another server is rejected with the reason why it cannot be measured', async () => {
   await expect(routeThrough(await pooler([entry('another', other)]))).rejects.toMatchObject({
     kind: 'precondition',
     message: expect.stringMatching(/another: leads to another server; postgres: .*no such database/),

@@ -3,7 +3,7 @@ import { report } from '../../../source/stack/assess.ts';
 import { pgbouncerMember } from '../../helpers/proxies.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
-/** patroni2 leads in the healthy stack. */
+/** Adds PgBouncer to the healthy stack, in which patroni2 is the leader. */
 const withPgbouncer = (...given: Parameters<typeof pgbouncerMember>) => {
   const healthy = healthySnapshot();
   return {
@@ -16,13 +16,13 @@ const said = (...given: Parameters<typeof pgbouncerMember>) =>
   report(withPgbouncer(...given)).verdict.reasons.map(({ level, text }) => `${level}: ${text}`);
 const pool = { database: 'paws', user: 'app', clients: 9, waiting: 7, waitedMs: 4_000, servers: 2 };
 
-test('a pool that does its work', () => {
+test('reports no problem for a healthy pool or a short wait', () => {
   expect(said()).toEqual([]);
   expect(said({}, { pools: [{ ...pool, waitedMs: 300 }] })).toEqual([]);
   expect(report(healthySnapshot())).not.toHaveProperty('pgbouncer');
 });
 
-test('who waits, and for what', () => {
+test('reports waiting clients, pauses and disabled databases', () => {
   expect(said({}, { pools: [pool] })).toEqual([
     'degraded: pgbouncer has 7 clients waiting for a connection to paws as app, the first for 4 s',
   ]);
@@ -35,7 +35,7 @@ test('who waits, and for what', () => {
   expect(said({ disabled: true })).toEqual(['degraded: pgbouncer takes no new clients for paws: disabled']);
 });
 
-test('connections that stayed with the old leader, unless some go to the new one', () => {
+test('reports connections to the old leader, unless some go to the new one', () => {
   expect(said({}, { open: { '172.28.2.1:5432': 2 } })).toEqual([
     'degraded: pgbouncer has 2 connections to patroni1 and none to patroni2, which leads',
   ]);

@@ -29,7 +29,7 @@ services:
 `,
 });
 
-test('each part of the keys has its master; without one of them all is refused', async () => {
+test('each shard has a master, and the cluster is down once a shard loses all its nodes', async () => {
   const { redis, clusters } = await stack.told(
     (report) => report.verdict.level === 'ok' && report.redis?.canLose === 1,
   );

@@ -7,7 +7,7 @@ import { claiming, having, silent } from '../../helpers/situations.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const one = healthySnapshot();
-/** The same in another place, under other names. */
+/** Returns a copy with different names and addresses. */
 const moved = <T>(value: T): T =>
   JSON.parse(
     JSON.stringify(value)
@@ -26,7 +26,7 @@ const namesIn = (snapshot: Snapshot, system: string) =>
     .filter((cluster) => cluster.system === system)
     .map(({ name, members }) => [name, members.map((member) => member.name).join(' ')]);
 
-test('two groups that the Sentinels call the same are told apart, and nothing happens between equal reports', () => {
+test('distinguishes two groups with the same master name, and emits no events between equal reports', () => {
   expect(namesIn(two(), 'redis')).toEqual([
     ['paws-redis-master/cache1', 'cache1 cache2 cache3'],
     ['paws-redis-master/redis1', 'redis1 redis2 redis3'],
@@ -35,14 +35,14 @@ test('two groups that the Sentinels call the same are told apart, and nothing ha
   expect(eventsBetween(known, report(two()), 1).events).toEqual([]);
 });
 
-test('a Sentinel that watches nobody yet is not lost', () => {
+test('still lists a Sentinel that monitors no master yet', () => {
   const idle = claiming('sentinel', 'sentinel3', () => ({ masters: [] }))(one);
   expect(namesIn({ ...two(), sentinel: idle.sentinel }, 'sentinel').flatMap(([, members]) => members)).toEqual([
     'sentinel1 sentinel2 sentinel3',
   ]);
 });
 
-test('a group without Sentinels is not shown with those of another', () => {
+test('a group without Sentinels is not shown with the Sentinels of another group', () => {
   const watchers = two().sentinel?.filter(({ name }) => name.startsWith('watcher')) ?? [];
   const told = report({ ...two(), sentinel: watchers });
   const bare = told.clusters?.find(({ members }) => members[0]?.name === 'redis1');
@@ -50,7 +50,7 @@ test('a group without Sentinels is not shown with those of another', () => {
   expect(bare && inCluster(told, bare).sentinel).toBeNull();
 });
 
-test('a server alone is no cluster because somebody copies its data', () => {
+test('a standalone server does not become a cluster because an unknown replica copies it', () => {
   const cache = moved(one.redis?.[0]);
   const copied = claiming('redis', 'cache1', () => ({
     replicas: [{ address: '172.28.9.99:6379', state: 'online', offset: 1, lagSeconds: 0 }],
@@ -58,7 +58,7 @@ test('a server alone is no cluster because somebody copies its data', () => {
   expect(report(copied).clusters).toBeUndefined();
 });
 
-test('a Sentinel of several groups that falls silent is told of once', () => {
+test('emits one event when a Sentinel shared by several groups becomes unresponsive', () => {
   const masters = new Map(two().sentinel?.map(({ name, reading }) => [name, reading.value?.masters ?? []]));
   const shared: Snapshot = having(
     { ...two(), sentinel: one.sentinel },
@@ -74,7 +74,7 @@ test('a Sentinel of several groups that falls silent is told of once', () => {
   expect(events.filter(({ text }) => text.startsWith('sentinel1 does not answer'))).toHaveLength(1);
 });
 
-test('the first stays the first when it has lost a member', () => {
+test('the first group stays first after it loses a member', () => {
   const fewer = two().redis?.filter(({ name }) => name !== 'cache3') ?? [];
   expect(report({ ...two(), redis: fewer }).redis?.members.map(({ name }) => name)).toEqual(['cache1', 'cache2']);
 });

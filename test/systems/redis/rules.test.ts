@@ -9,13 +9,13 @@ const minimal = (...modifiers: h.Modifier[]) =>
 const texts = (of: ReturnType<typeof report>, system = 'redis') =>
   of.verdict.reasons.filter((reason) => reason.system === system).map((reason) => reason.text);
 const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
-/** What all Sentinels say of their one master. */
+/** Overrides what the given Sentinels (default: all) report about their master. */
 const sentinelsSay = (change: Partial<import('../../../source/base/usage.ts').SentinelMaster>, names = sentinels) =>
   names.map((name) =>
     h.claiming('sentinel', name, (claim) => ({ masters: claim.masters.map((master) => ({ ...master, ...change })) })),
   );
 
-test('one master and two replicas that keep up can lose two', () => {
+test('a master with two in-sync replicas tolerates the loss of two nodes', () => {
   const { redis } = assess();
   expect(redis).toMatchObject({ verdict: 'ok', masterName: 'paws-redis-master', master: 'redis1', canLose: 2 });
   expect(redis?.members.map((row) => [row.role, row.link, row.lagBytes])).toEqual([
@@ -25,7 +25,7 @@ test('one master and two replicas that keep up can lose two', () => {
   ]);
 });
 
-test('active replicas of KeyDB all take writes, and that is no split; one without its link lacks some', () => {
+test('KeyDB active replicas that all accept writes are not a split brain, and one with a broken link is reported', () => {
   const active = (name: string, link: string) =>
     h.claiming('redis', name, () => {
       return { role: 'master' as const, active: true as const, link, masterAddress: 'redis1:6379' };
@@ -37,7 +37,7 @@ test('active replicas of KeyDB all take writes, and that is no split; one withou
   ]);
 });
 
-describe('nodes that do not answer', () => {
+describe('unresponsive nodes', () => {
   const table: [string, h.Modifier[], string, string | null, number, RegExp][] = [
     [
       'a replica is stopped',
@@ -116,7 +116,7 @@ describe('nodes that do not answer', () => {
     expect(texts(result)[0]).toMatch(first);
   });
 
-  test('once another has taken over, the dead master is a dead replica', () => {
+  test('after a failover, the stopped former master is reported as a stopped replica', () => {
     const took = [
       h.stopped('redis1'),
       h.claiming('redis', 'redis3', () => ({ role: 'master' as const, masterAddress: null, link: null })),
@@ -130,7 +130,7 @@ describe('nodes that do not answer', () => {
   });
 });
 
-test('replicas that may never be master replace none', () => {
+test('replicas with priority 0 do not count as failover candidates', () => {
   const barred = ['redis2', 'redis3'].map((name) => h.claiming('redis', name, () => ({ neverMaster: true as const })));
   expect(assess(barred[0] as h.Modifier).redis).toMatchObject({ verdict: 'ok', canLose: 1 });
   expect(assess(...barred).redis).toMatchObject({ verdict: 'ok', canLose: 0 });
@@ -139,28 +139,28 @@ test('replicas that may never be master replace none', () => {
   );
 });
 
-describe('who is master', () => {
-  test('two that accept writes are down', () => {
+describe('identifying the master', () => {
+  test('two masters that both accept writes give the verdict down', () => {
     const result = assess(h.twoMasters('redis3'));
     expect(result.redis).toMatchObject({ verdict: 'down', master: 'redis1', canLose: 0 });
     expect(result.verdict.reasons[0]).toMatchObject({ system: 'redis', member: 'redis3' });
     expect(texts(result)[0]).toMatch(/^redis1 and redis3 both accept writes.*; the Sentinels name redis1$/);
   });
 
-  test('of two masters one may accept nothing: then nothing will be lost', () => {
+  test('a second master that refuses writes only degrades the verdict', () => {
     const refusing = h.claiming('redis', 'redis3', () => ({ full: 'snapshot' as const }));
     const result = assess(h.twoMasters('redis3'), refusing);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1' });
     expect(texts(result)[0]).toBe('redis3 says that it is master too; it refuses writes');
   });
 
-  test('a master that the Sentinels do not name is told', () => {
+  test('a master that differs from the one the Sentinels name is reported', () => {
     const result = assess(...sentinelsSay({ address: h.redisAddress('redis2') }));
     expect(result.redis).toMatchObject({ master: 'redis1', verdict: 'degraded' });
     expect(texts(result)[0]).toBe('redis1 says that it is master, the Sentinels name redis2');
   });
 
-  test('nodes that all follow leave nobody to write to', () => {
+  test('the verdict is down when every node is a replica', () => {
     const result = assess(
       h.claiming('redis', 'redis1', () => ({
         role: 'slave' as const,
@@ -172,7 +172,7 @@ describe('who is master', () => {
     expect(texts(result)[0]).toBe('no Redis node is master: redis1, redis2 and redis3 only follow');
   });
 
-  test('a master on another machine is named by its address', () => {
+  test('a master on another machine is identified by its address', () => {
     const follows = { role: 'slave' as const, masterAddress: '10.0.0.1:6379', link: 'up' };
     const nodes = ['redis1', 'redis2', 'redis3'].map((name) => h.claiming('redis', name, () => follows));
     const result = report(h.having({ ...h.healthySnapshot(), sentinel: null }, ...nodes));
@@ -185,7 +185,7 @@ describe('who is master', () => {
   test.each([
     ['the Sentinels know by another address', h.healthySnapshot()],
     ['no Sentinel watches', { ...h.healthySnapshot(), sentinel: null }],
-  ])('a replica that became a master, and that %s, is a split', (_, snapshot) => {
+  ])('a replica that became a master, and that %s, causes a split brain', (_, snapshot) => {
     const moved: h.Modifier = (seen) => ({
       ...seen,
       redis: (seen.redis ?? []).map((one) => (one.name === 'redis3' ? { ...one, aliases: ['redis3'] } : one)),
@@ -201,7 +201,7 @@ describe('who is master', () => {
     expect(texts(result)[0]).toMatch(/^redis1 and redis3 both accept writes/);
   });
 
-  test('independent servers without Sentinels are no split', () => {
+  test('independent servers without Sentinels are not a split brain', () => {
     const alone = ['redis1', 'redis2', 'redis3'].map((name) =>
       h.claiming('redis', name, () => ({ ...master, replicationIds: [name] })),
     );
@@ -210,9 +210,9 @@ describe('who is master', () => {
   });
 });
 
-describe('servers beside those that the Sentinels watch', () => {
+describe('additional servers that the Sentinels do not monitor', () => {
   const [first] = h.healthySnapshot().redis ?? [];
-  /** As `first`, a container of its own, by another name and address. */
+  /** Adds a copy of `first` in its own container, with another name and address. */
   const beside = (name: string, address: string, change: Partial<RedisClaim> = {}): h.Modifier => {
     return (snapshot) => {
       const value = first?.reading.value;
@@ -225,7 +225,7 @@ describe('servers beside those that the Sentinels watch', () => {
   };
   const cache = beside('cache', '172.28.3.8');
 
-  test('one that stands alone is no second master', () => {
+  test('a standalone server does not count as a second master', () => {
     const result = assess(cache);
     expect(result.verdict).toEqual({ level: 'ok', reasons: [] });
     expect(result.redis).toMatchObject({ master: 'redis1', canLose: 2 });
@@ -237,12 +237,12 @@ describe('servers beside those that the Sentinels watch', () => {
     ]);
   });
 
-  test('a real split is told without it', () => {
+  test('the split brain message does not include the standalone server', () => {
     const result = assess(cache, h.twoMasters('redis3'));
     expect(texts(result)[0]).toMatch(/^redis1 and redis3 both accept writes.*; the Sentinels name redis1$/);
   });
 
-  test('another master with its own replica is none either', () => {
+  test('an unrelated master with its own replica does not count as a second master', () => {
     const queue = beside('queue', '172.28.3.8', {
       replicas: [{ address: '172.28.3.9:6379', state: 'online', offset: 0, lagSeconds: 0 }],
     });
@@ -250,14 +250,14 @@ describe('servers beside those that the Sentinels watch', () => {
     expect(assess(queue, copy).verdict).toEqual({ level: 'ok', reasons: [] });
   });
 
-  test('when it stops, that is told, and takes nothing from the others', () => {
+  test("a stopped standalone server is reported but does not reduce the cluster's tolerance", () => {
     const result = assess(cache, h.stopped('cache'));
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1', canLose: 2 });
     expect(texts(result)).toEqual(['cache is stopped (exit 137)']);
   });
 });
 
-describe('what nodes say of themselves', () => {
+describe('problems that nodes report about themselves', () => {
   const table: [string, h.Modifier, string, RegExp][] = [
     [
       'link down',
@@ -327,14 +327,14 @@ describe('what nodes say of themselves', () => {
     expect(result.redis?.canLose).toBeLessThan(3);
   });
 
-  test('a replica of a replica is fine where no Sentinel would mend it', () => {
+  test('a replica of a replica is healthy when there are no Sentinels', () => {
     const chained = h.claiming('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') }));
     expect(report({ ...h.having(h.healthySnapshot(), chained), sentinel: null }).redis?.verdict).toBe('ok');
   });
 });
 
-describe('one Redis alone', () => {
-  test('tolerates nothing and is well', () => {
+describe('a single Redis server', () => {
+  test('is healthy with a tolerance of zero', () => {
     expect(minimal().redis).toMatchObject({ verdict: 'ok', master: 'redis1', masterName: null, canLose: 0 });
     expect(minimal().sentinel).toBeNull();
   });
@@ -351,7 +351,7 @@ describe('one Redis alone', () => {
 });
 
 describe('Sentinels', () => {
-  test('one that has not heard of the replicas yet could not promote them, and is told', () => {
+  test('a Sentinel that has not discovered the replicas yet is reported as unable to promote them', () => {
     const { verdict, sentinel } = assess(...sentinelsSay({ replicas: [] }, ['sentinel2']));
     expect(verdict.level).toBe('degraded');
     expect(sentinel?.verdict).toBe('degraded');
@@ -360,7 +360,7 @@ describe('Sentinels', () => {
     ]);
   });
 
-  test('three that agree can lose one', () => {
+  test('three Sentinels that agree tolerate the loss of one', () => {
     const { sentinel } = assess();
     expect(sentinel).toMatchObject({ verdict: 'ok', tilt: false });
     expect(sentinel?.quorum).toEqual({ size: 3, needed: 2, majority: 2, healthy: 3, canLose: 1 });
@@ -477,7 +477,7 @@ describe('Sentinels', () => {
     expect(texts(result, 'sentinel')[0]).toMatch(first);
   });
 
-  test('a quorum above the majority is what counts', () => {
+  test('a quorum above the majority determines the tolerance', () => {
     expect(assess(...sentinelsSay({ quorum: 3 })).sentinel?.quorum).toMatchObject({
       needed: 3,
       majority: 2,
@@ -485,17 +485,17 @@ describe('Sentinels', () => {
     });
   });
 
-  test('without a majority Redis tolerates no loss of its own', () => {
+  test('Redis has a tolerance of zero without a majority of Sentinels', () => {
     expect(assess(h.stopped('sentinel1'), h.stopped('sentinel2')).redis).toMatchObject({ verdict: 'ok', canLose: 0 });
   });
 
-  test('a master that is no member is shown by its address', () => {
+  test('a master that is not a member of the stack is shown by its address', () => {
     const result = assess(...sentinelsSay({ address: '10.0.0.9:6379' }, ['sentinel3']));
     expect(result.sentinel?.members[2]?.masterSeen).toBe('10.0.0.9:6379');
   });
 });
 
-test('a master of a moment ago is not a second one once another is', () => {
+test('an outdated reading of the former master does not count as a split brain', () => {
   const split = h.having(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
   expect(report(split).redis).toMatchObject({ verdict: 'down', master: 'redis3' });
   const redis = split.redis?.map((row) =>

@@ -4,7 +4,7 @@ import { report } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { having, healthySnapshot, redisAddress, silent, stopped } from '../../helpers/snapshots.ts';
 
-test('nodes that were never made a cluster are said to be so', () => {
+test('cluster-mode nodes without assigned slots are reported as a cluster that has not been created', () => {
   const snapshot = healthySnapshot();
   const redis = (snapshot.redis ?? []).map((node) => {
     const self = { id: node.name, address: node.name, masterId: null, failed: false, slots: 0, self: true as const };
@@ -20,7 +20,7 @@ test('nodes that were never made a cluster are said to be so', () => {
 });
 
 const slots = 5_461;
-/** Masters 1 to 3 with replicas 4 to 6; `taken`: who has taken over from whom, as some see it. */
+/** One node's view of masters 1 to 3 and replicas 4 to 6. `taken` maps a former master to the node that replaced it. */
 const viewOf = (self: string, taken: Readonly<Record<string, string>> = {}): RedisCluster['nodes'] =>
   [1, 2, 3, 4, 5, 6].map((number) => {
     const name = `redis${number}`;
@@ -59,14 +59,14 @@ const clustered = (sees: (name: string) => RedisCluster): Snapshot => {
 const healthy = () => clustered((name) => ({ ok: true, nodes: viewOf(name) }));
 const members = ['redis1', 'redis2', 'redis3', 'redis4', 'redis5', 'redis6'];
 
-test('a server alone beside a Redis Cluster is no part of it', () => {
+test('a standalone server next to a Redis Cluster is not counted as part of it', () => {
   const { redis, verdict } = report(healthy());
   expect(verdict.reasons).toEqual([]);
   expect(redis).toMatchObject({ masters: ['redis1', 'redis2', 'redis3'], canLose: 1 });
   expect(redis?.members.filter(({ replicated }) => !replicated).map(({ name }) => name)).toEqual(['redis7']);
 });
 
-test('nor does it speak for the cluster when that is gone', () => {
+test('a healthy standalone server does not hide an outage of the cluster', () => {
   const gone = report(having(healthy(), ...members.map((name) => stopped(name))));
   expect(gone.verdict.level).toBe('down');
   expect(gone.verdict.reasons[0]?.text).toMatch(/^the Redis Cluster refuses commands \(CLUSTERDOWN\): 100 %/);
@@ -74,7 +74,7 @@ test('nor does it speak for the cluster when that is gone', () => {
   expect(silenced.redis?.verdict).toBe('unknown');
 });
 
-test('who is cut off from the others does not say who leads', () => {
+test('the view of a partitioned node is ignored when determining the masters', () => {
   const { redis } = report(
     clustered((name) =>
       name === 'redis1' ? { ok: false, nodes: viewOf(name) } : { ok: true, nodes: viewOf(name, { redis1: 'redis4' }) },

@@ -29,7 +29,7 @@ beforeAll(ensureImages);
 test.each([
   ['redis7', 'redis-server', 'redis-server/bookworm redis-tools/bookworm'],
   ['valkey', 'valkey-server', 'valkey-server valkey-tools'],
-])('%s is told of as Redis 8 is, and is switched over without a loss', async (project, server, packages) => {
+])('%s is monitored like Redis 8 and switches over without data loss', async (project, server, packages) => {
   const folder = mkdtempSync(join(tmpdir(), `paws-top-${project}-`));
   const dockerfile = join(import.meta.dirname, 'others.Dockerfile');
   const image = await buildOther(`paws-test/${project}`, dockerfile, { PACKAGES: packages });

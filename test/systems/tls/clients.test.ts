@@ -98,7 +98,7 @@ describe.each<[string, System, 'S' | null, (access: Access) => Promise<unknown>]
     { mode: 'require', hostNames: [] },
     { mode: 'verify-ca', ca: trusted, hostNames: ['x.example'] },
     { mode: 'verify-full', ca: trusted, hostNames: ['x.example', 'db.example'] },
-  ])('talks to a server that passes $mode', async (ssl) => {
+  ])('connects to a server that passes sslmode $mode', async (ssl) => {
     const witness = await startWitness(answer);
     await connect(secured(witness.port, system, ssl)).catch(() => 'the witness hangs up');
     expect(await witness.received()).not.toBe('');

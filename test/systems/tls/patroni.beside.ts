@@ -63,7 +63,7 @@ test('ports, passwords and CAs come from the folder, and the password goes only 
   await expect.poll(() => stack.compose('logs', 'db'), { timeout: 20_000 }).toContain('PATCH /config');
 });
 
-test('a refusal by the allowlist is reported as that', async () => {
+test('a request rejected by the allowlist is reported as an allowlist error', async () => {
   const access = await patroniAccess();
   await stack.compose(
     'exec',

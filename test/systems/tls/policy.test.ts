@@ -29,7 +29,7 @@ afterEach(() => void vi.unstubAllEnvs());
 type Env = Readonly<Record<string, string>>;
 const describePort = (endpoint: Endpoint | null | undefined): string =>
   `${endpoint?.ssl?.mode ?? 'default'}${endpoint?.ssl?.ca?.length ? '+ca' : ''}`;
-/** `own port, TLS or plain / PostgreSQL`. */
+/** Formats an access as `<sslmode of the member's port> <tls or plain> / <sslmode of PostgreSQL>`. */
 const describeAccess = (access: Access | undefined): string =>
   `${describePort(access?.endpoint)} ${access?.tls ? 'tls' : 'plain'}${access?.postgres ? ` / ${describePort(access.postgres.endpoint)}` : ''}`;
 
@@ -54,7 +54,7 @@ test.each<[string, Env, string]>([
   ['pgbouncer: [10.0.0.1]', { PGSSLROOTCERT: caFile }, 'verify-ca+ca tls'],
   ['redis: ["rediss://10.0.0.1"]', { PGSSLROOTCERT: caFile }, 'default tls'],
   ['redis: ["rediss://10.0.0.1"]', { PAWS_TOP_SSLROOTCERT: caFile }, 'verify-ca+ca tls'],
-])('%j with %j is %s', async (text, env, expected) => {
+])('the config %j with the environment %j resolves to %s', async (text, env, expected) => {
   expect(describeAccess(await listed(text, env))).toBe(expected);
 });
 
@@ -63,7 +63,7 @@ test.each<[string, Env]>([
   [patroni(', sslrootcert: empty.pem'), {}],
   [patroni(', sslrootcert: system, sslmode: verify-ca'), {}],
   [patroni(), { PGSSLMODE: 'verify' }],
-])('%j with %j is refused', async (text, env) => {
+])('the config %j with the environment %j is a usage error', async (text, env) => {
   await expect(listed(text, env)).rejects.toMatchObject({ kind: 'usage' });
 });
 
@@ -137,7 +137,7 @@ test.each<[string, string, Env | null, string]>([
     { '/h.cfg': 'listen stats\n bind :8404 ssl crt /cert ca-file /ca\n stats enable' },
     'verify-ca+ca tls',
   ],
-])("the member's own configuration decides for %s", async (_, command, files, expected) => {
+])("the TLS policy is derived from the member's own configuration for %s", async (_, command, files, expected) => {
   expect(describeAccess(await discovered(command, files))).toBe(expected);
 });
 
@@ -186,7 +186,7 @@ test.each<[string, readonly string[]]>([
   ['patroni: { members: { a: 203.0.113.1 }, sslrootcert: ca.pem }', []],
   ['patroni: { members: { a: 127.0.0.2 } }', []],
   ['patroni: { members: { a: localhost } }', []],
-])('of %j the doctor warns of %j', async (text, expected) => {
+])('with the config %j, the doctor warns about unverified connections to %j', async (text, expected) => {
   const access = await listed(text);
   expect(findUnverified(engineWith({}), access ? [access] : [], []).map(({ address }) => address)).toEqual(expected);
 });
@@ -203,7 +203,7 @@ test.each<[string, Endpoint['via'], string, number]>([
   expect(findUnverified(engine, [access], [])).toHaveLength(count);
 });
 
-test("Valkey's primaryauth and primaryuser are found, masked and warned of", () => {
+test("Valkey's primaryauth and primaryuser are discovered, and the password is redacted and checked for default values", () => {
   const file = { replicaof: 'cache1 6379', primaryauth: 'hidden', primaryuser: 'copier' };
   expect(redisFinding.knows?.({ args: [], env: {}, file })).toEqual([
     { system: 'redis', at: ['cache1:6379'], credentials: { username: 'copier', password: 'hidden' } },

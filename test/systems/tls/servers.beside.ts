@@ -48,7 +48,7 @@ async function status(members: string, flags: readonly string[], env: Readonly<R
   return (await runCli(args, { cwd: folder, env: { XDG_STATE_HOME: folder, ...env } })).stdout;
 }
 
-/** No login reaches the server while the CA is wrong; one does as soon as it is right. */
+/** Asserts that no login reaches the server with the wrong CA, and that one does with the right CA. */
 async function expectVerified(members: string, hasSeenLogin: () => boolean): Promise<void> {
   expect(await status(members, ['--sslrootcert', 'other.pem'])).toMatch(/TLS verification of .* failed/);
   expect(hasSeenLogin()).toBe(false);
@@ -59,7 +59,7 @@ async function expectVerified(members: string, hasSeenLogin: () => boolean): Pro
 async function startSecuredPostgres(hba: string) {
   const server = await startPostgres({ settings: ['log_connections=on'] });
   onTestFinished(() => server.stop());
-  // Written by the server, because it insists on owning its key.
+  // The server writes these files itself, because PostgreSQL requires that it owns its key file.
   for (const [name, text] of [
     ['server.crt', own['node.pem']],
     ['server.key', own['node.key']],
@@ -83,7 +83,7 @@ test('PostgreSQL', async () => {
   await expectVerified(members('wrong'), hasSeenLogin);
 });
 
-test('PostgreSQL that rejects TLS by pg_hba.conf is asked in plaintext only without verification', async () => {
+test('when pg_hba.conf rejects TLS, the client falls back to plaintext only if verification is off', async () => {
   const { members, log } = await startSecuredPostgres('hostssl all all all reject\nhostnossl all all all password');
   const hasLoggedIn = () => log().includes('application_name=paws-top');
   await status(members(postgresPassword), ['--sslrootcert', 'ca.pem']);
@@ -110,7 +110,7 @@ test.each(['redis', 'sentinel'])('%s', async (system) => {
   await expectVerified(members, () => failures().includes('admin'));
 });
 
-test.each(['gRPC', 'its gateway'])('etcd over %s', async (protocol) => {
+test.each(['gRPC', 'its gateway'])('the etcd certificate is verified before logging in over %s', async (protocol) => {
   const [port, metricsPort] = [await freePort(), await freePort()];
   const url = `https://127.0.0.1:${port}`;
   const listen = [
@@ -146,7 +146,7 @@ test.each(['gRPC', 'its gateway'])('etcd over %s', async (protocol) => {
   expect(await hasSeenLogin()).toBe(true);
 });
 
-test('an etcd without TLS is not asked in plaintext, and is not reported as down', async () => {
+test('with verify-ca, an etcd without TLS is not queried in plaintext and is not reported as down', async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const listen = [
     `--listen-client-urls=${url}`,

@@ -37,7 +37,7 @@ const dialog = {
   trouble: null,
 } as const satisfies Layer;
 
-/** One of each kind of layer that a key can be pressed over. */
+/** One layer of each kind that a key can be pressed in. */
 const layers: readonly Layer[] = [
   { kind: 'detail', pane: 'patroni', key: 'patroni2', top: 0, filter: '' },
   { kind: 'help', top: 0, filter: '' },
@@ -55,13 +55,13 @@ const layers: readonly Layer[] = [
   { kind: 'doctor', top: 0, filter: '' },
 ];
 
-test('with --read-only no key that changes anything does so, over whatever is open, nor is there such a key', () => {
+test('with --read-only, keys that change the stack are unavailable and disabled in every layer', () => {
   const changing = all.filter(({ changes }) => changes === true);
   expect(changing.length).toBeGreaterThan(9);
   expect(changing.filter((binding) => isOffered(initialState, binding))).toEqual([]);
   const able: UiState = { ...initialState, actions: true, drills: true };
   expect(changing.filter((binding) => !isOffered(able, binding))).toEqual([]);
-  // Choosing a drill takes the menu of drills, which no key opens then.
+  // Choosing a drill requires the drill menu, which cannot be opened in read-only mode.
   const opening = changing.filter(({ intent }) => intent.ui !== 'choose');
   for (const layer of [null, ...layers]) {
     const state: UiState = { ...initialState, layers: layer === null ? [] : [layer] };
@@ -70,7 +70,7 @@ test('with --read-only no key that changes anything does so, over whatever is op
   expect(isEnabled(initialState, { ui: 'mark' })).toBe(false);
 });
 
-test('keys about rows work over rows and what shows one, and nowhere else', () => {
+test('row keys work only in panes and in layers that show a row', () => {
   const over = (layer: Layer | null): UiState => ({
     ...initialState,
     actions: true,
@@ -86,7 +86,7 @@ test('keys about rows work over rows and what shows one, and nowhere else', () =
   expect(isEnabled({ ...over(null), pane: 'timeline' }, { ui: 'mark' })).toBe(false);
 });
 
-test('text is typed where a menu is filtered, something is asked, or a name is wanted, and in no other dialog', () => {
+test('text input is active only in filterable menus, prompts and dialogs that require a typed name', () => {
   const inner = (layer: Layer) => scopesOf({ ...initialState, layers: [layer] })[0];
   expect(layers.filter((layer) => inner(layer) === 'text').map(({ kind }) => kind)).toEqual([
     'palette',
@@ -99,7 +99,7 @@ test('text is typed where a menu is filtered, something is asked, or a name is w
   expect(inner({ ...dialog, action: remove, preview: preview({ refused: 'no' }) })).toBe('dialog');
 });
 
-test('an action is offered to whom it applies: by scope, by system, and to several only where it takes several', () => {
+test('actions are offered by scope and system, and for several targets only if they support that', () => {
   const ids = (names: readonly string[]) =>
     offersOn(fakeActions().list(), names.map(target), seen).map((offer) => offer.action.id);
   expect(ids(['patroni1'])).toEqual([
@@ -120,7 +120,7 @@ test('an action is offered to whom it applies: by scope, by system, and to sever
   expect(ids([])).toEqual(['stack.pause', 'stack.down']);
 });
 
-test('of several only those are meant on whom it can be done; where it can be done on none, why not', () => {
+test('an action skips the targets it is unavailable for, and gives the reason if none remains', () => {
   const view = viewOf(having(healthySnapshot(), stopped('etcd2')));
   const both = offerOf(restart, [target('etcd1'), target('etcd2')], view);
   expect(both).toMatchObject({ targets: [{ name: 'etcd1' }], why: null, without: [{ why: 'it does not run' }] });
@@ -128,7 +128,7 @@ test('of several only those are meant on whom it can be done; where it can be do
   expect(offerOf(reinitialise, [target('patroni2')], seen)).toMatchObject({ why: 'it leads' });
 });
 
-test('a cluster and the stack are called by their names', () => {
+test('cluster and stack actions use the name of the cluster or stack as their target', () => {
   expect(offerOf(rolling, [target('patroni3')], seen)?.targets).toEqual([
     { name: 'patroni', system: 'patroni', member: null, container: null },
   ]);
@@ -138,7 +138,7 @@ test('a cluster and the stack are called by their names', () => {
   ]);
 });
 
-test('layers of actions do not pile up', () => {
+test('action layers do not stack up', () => {
   const start: UiState = { ...initialState, actions: true };
   const menu = pressedForActions(start, 'selection', subjects, null);
   const inDialog: UiState = { ...menu, layers: [...menu.layers, dialog] };
@@ -148,7 +148,7 @@ test('layers of actions do not pile up', () => {
   expect(pressedForActions(watching, 'selection', subjects, 'running').layers).toEqual([]);
 });
 
-test('in a dialog arrows choose where there is a choice, and pages scroll; else both scroll', () => {
+test('in a dialog, arrows move between choices and page keys scroll; without choices both scroll', () => {
   const shown: Shown = { ...nothingShown, lines: 30, page: 10 };
   const two = [
     { id: 'a', label: 'a' },
@@ -163,7 +163,7 @@ test('in a dialog arrows choose where there is a choice, and pages scroll; else 
   expect(reduce(state(dialog), { ui: 'jump', to: 'last' }, shown).layers).toMatchObject([{ top: 20 }]);
 });
 
-test('what is typed to destroy several says what and how many', () => {
+test('confirming a destructive action on several targets requires its name and the target count', () => {
   expect(confirmation({ action: remove, targets: subjects })).toBe('patroni1');
   expect(confirmation({ action: remove, targets: [target('etcd1'), target('etcd2')] })).toBe('remove 2');
 });

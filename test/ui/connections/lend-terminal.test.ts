@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { createLending, modesOn, type Suspend } from '../../../source/ui/connections/lend-terminal.ts';
 import { emulator } from '../../helpers/emulator.ts';
 
-/** A lending whose every step is written down, on a terminal that is only an emulator. */
+/** Creates a terminal handover that records each step and runs on an emulated terminal. */
 function lending(paced: Promise<void> | null = null) {
   const steps: string[] = [];
   const screen = emulator(40, 10);
@@ -43,7 +43,7 @@ function lending(paced: Promise<void> | null = null) {
   return { ...made, steps, suspend, input, screen, written: () => written };
 }
 
-test('answers are awaited, Ink lets go, nothing reads on, settings are kept; all of it is undone', async () => {
+test('waits for replies, suspends Ink, pauses input and saves settings, then undoes all of it', async () => {
   const { lend, lent, suspend, steps } = lending();
   await lend(suspend, async () => {
     expect(lent()).toBe(true);
@@ -53,7 +53,7 @@ test('answers are awaited, Ink lets go, nothing reads on, settings are kept; all
   expect(lent()).toBe(false);
 });
 
-test('a turn that fails is undone just the same', async () => {
+test('restores the terminal when the handed-over code throws', async () => {
   const { lend, lent, suspend, steps } = lending();
   const turn = lend(suspend, async () => {
     throw new Error('no such thing');
@@ -63,7 +63,7 @@ test('a turn that fails is undone just the same', async () => {
   expect(lent()).toBe(false);
 });
 
-test('during a turn lines wrap and the mouse is not reported, afterwards it is as before, and the modes that a killed program left on are off', async () => {
+test('enables line wrap and disables the mouse during a handover, then restores the modes and resets leftover ones', async () => {
   const { lend, suspend, screen, written } = lending();
   let during: readonly string[] = [];
   await lend(suspend, async ({ print }) => {
@@ -73,14 +73,14 @@ test('during a turn lines wrap and the mouse is not reported, afterwards it is a
   await new Promise<void>((resolve) => screen.write('', resolve));
   expect(during).toEqual([]);
   expect(screen.leftovers()).toEqual(['no line wrap', 'mouse reports']);
-  // The next frame begins in the first column, and the region is the whole screen again.
+  // The next frame starts in the first column, and the scroll region covers the whole screen again.
   expect(written().endsWith('\x1b[?7l\r\n')).toBe(true);
   screen.write('\n'.repeat(12), () => {});
   await new Promise<void>((resolve) => screen.write('', resolve));
   expect(screen.text()).toBe('');
 });
 
-test('wanted back, the turn is told, and it is back when the screen is', async () => {
+test('reclaim aborts the session and resolves once the screen is restored', async () => {
   const { lend, reclaim, suspend, steps } = lending();
   expect(reclaim()).toBeNull();
   const begun = Promise.withResolvers<void>();
@@ -94,7 +94,7 @@ test('wanted back, the turn is told, and it is back when the screen is', async (
   await turn;
 });
 
-test('wanted back before it was given, it is not given any more', async () => {
+test('reclaim cancels a handover that has not started yet', async () => {
   const answered = Promise.withResolvers<void>();
   const { lend, reclaim, suspend, steps } = lending(answered.promise);
   const turn = lend(suspend, async () => {
@@ -106,7 +106,7 @@ test('wanted back before it was given, it is not given any more', async () => {
   expect(steps).toEqual(['quiet', 'resume']);
 });
 
-test('a process that ends at once puts it right itself, once', async () => {
+test('seize restores the terminal immediately and only once', async () => {
   const { lend, seize, suspend, steps } = lending();
   await lend(suspend, async () => {
     seize();
@@ -117,7 +117,7 @@ test('a process that ends at once puts it right itself, once', async () => {
   expect(steps.indexOf('turn')).toBeGreaterThan(steps.indexOf('restore as it was'));
 });
 
-test('Enter is waited for; Ctrl+C, and being wanted back, are as good', async () => {
+test('the wait for Enter also ends on Ctrl+C or reclaim', async () => {
   for (const how of ['enter', 'interrupt', 'reclaim'] as const) {
     const { lend, suspend, input, interrupted, reclaim } = lending();
     const waiting = Promise.withResolvers<void>();
@@ -135,7 +135,7 @@ test('Enter is waited for; Ctrl+C, and being wanted back, are as good', async ()
   }
 });
 
-test('a second turn waits until the screen is back from the first', async () => {
+test('a second handover waits until the screen is restored from the first', async () => {
   const { lend, suspend, steps } = lending();
   await Promise.all([
     lend(suspend, async () => {

@@ -22,7 +22,7 @@ const at = (pane: PaneId, keys: readonly string[], change: Partial<UiState> = {}
   return subjectsOf({ ...initialState, pane, ...change }, shown, seen);
 };
 
-test('a row of any pane is a container, and a member of its system where it is one', () => {
+test('a row in any pane resolves to its container, and to a member if it is one', () => {
   expect(at('patroni', ['patroni:patroni2'])).toEqual([patroni2]);
   expect(at('containers', ['paws-patroni2-1'])).toEqual([patroni2]);
   expect(at('etcd', ['etcd:etcd3'])).toEqual([
@@ -35,7 +35,7 @@ test('a row of any pane is a container, and a member of its system where it is o
   ]);
 });
 
-test('an event is about whom it names, also among all events', () => {
+test('an event resolves to its subject, in the timeline and on the events screen', () => {
   const sentinel2 = [{ name: 'sentinel2', system: 'sentinel', member: 'sentinel2', container: 'paws-sentinel2-1' }];
   const picked = { selected: { timeline: '1' } };
   expect(at('timeline', ['1', '2'], picked)).toEqual(sentinel2);
@@ -43,7 +43,7 @@ test('an event is about whom it names, also among all events', () => {
   expect(at('etcd', ['1', '2'], { ...picked, layers: [{ kind: 'events', top: 0, filter: '' }] })).toEqual(sentinel2);
 });
 
-test('what is open over a pane comes before the pane, and its marks', () => {
+test('an open layer takes precedence over the pane and its marks', () => {
   const marks = { marks: { etcd: ['etcd:etcd1', 'etcd:etcd2'] } };
   const detail = { kind: 'detail', pane: 'patroni', key: 'patroni:patroni2', top: 0, filter: '' } as const;
   expect(at('etcd', [], { ...marks, layers: [detail] })).toEqual([patroni2]);
@@ -54,19 +54,19 @@ test('what is open over a pane comes before the pane, and its marks', () => {
   expect(log(null)).toEqual([]);
 });
 
-test('marked rows come before the selected one, also those that a filter hides; what has gone is left out', () => {
+test('marked rows take precedence over the selection, even if filtered out, and removed rows are skipped', () => {
   const marks = { marks: { etcd: ['etcd:etcd2', 'etcd:etcd9', 'etcd:etcd1'] } };
   expect(at('etcd', ['etcd:etcd3'], marks).map(({ name }) => name)).toEqual(['etcd2', 'etcd1']);
   expect(at('patroni', ['patroni:patroni2'], marks)).toEqual([patroni2]);
 });
 
-test('nobody is nobody: no view, no row, a row that has gone', () => {
+test('there is no subject without a view, without a row, or for a removed row', () => {
   expect(at('etcd', ['etcd:etcd1'], {}, null)).toEqual([]);
   expect(at('etcd', [])).toEqual([]);
   expect(at('etcd', ['etcd:etcd9'])).toEqual([]);
 });
 
-test('a member whose container is gone keeps its names, and a service that runs twice is called by its containers', () => {
+test('a member keeps its names when its container is gone, and a scaled service uses container names', () => {
   const gone = viewOf(having(base, missing('patroni2')));
   expect(at('containers', ['paws-patroni2-1'], {}, gone)).toEqual([patroni2]);
   const twice = viewOf({

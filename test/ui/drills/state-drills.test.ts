@@ -15,19 +15,19 @@ const press = (state: UiState, on: Shown, ...intents: readonly Intent['ui'][]): 
 const kinds = (state: UiState) => state.layers.map(({ kind }) => kind);
 
 describe('!', () => {
-  test('opens the menu, and closes it', () => {
+  test('opens and closes the drill menu', () => {
     expect(kinds(press(start, shown, 'break'))).toEqual(['drills']);
     expect(kinds(press(start, shown, 'break', 'break'))).toEqual([]);
   });
 
-  test('goes to what runs, whatever lies below, and layers of drills do not pile up', () => {
+  test('opens the running drill from any layer, without stacking drill layers', () => {
     expect(kinds(press(start, running, 'break'))).toEqual(['drill']);
     expect(kinds(press(start, running, 'break', 'break'))).toEqual([]);
     const menu = press(start, shown, 'break', 'help');
     expect(kinds(press(menu, running, 'break'))).toEqual(['help', 'drill']);
   });
 
-  test('shows a result first, and the menu after it', () => {
+  test("shows a finished drill's result first and then the menu", () => {
     expect(kinds(press(start, over, 'break'))).toEqual(['drill']);
     for (const leaving of ['back', 'quit', 'break'] as const) {
       expect([leaving, kinds(press(start, over, 'break', leaving))]).toEqual([leaving, ['drills']]);
@@ -35,7 +35,7 @@ describe('!', () => {
   });
 });
 
-test('keys of drills are there only where drills are', () => {
+test('drill keys are enabled only when drills are available', () => {
   for (const ui of ['break', 'heal'] as const) {
     expect([ui, isEnabled(initialState, { ui })]).toEqual([ui, false]);
     expect([ui, isEnabled(start, { ui })]).toEqual([ui, true]);
@@ -44,7 +44,7 @@ test('keys of drills are there only where drills are', () => {
   expect(isEnabled(press(start, shown, 'break'), { ui: 'choose' })).toBe(true);
 });
 
-test('scopes follow the layer: text where a name is typed, and nowhere else', () => {
+test('key scopes follow the top layer, and text input is active only where text is typed', () => {
   const menu = press(start, shown, 'break');
   expect(scopesOf(menu)).toEqual(['drill', 'list', 'global']);
   expect(scopesOf(press(menu, shown, 'filter'))).toEqual(['text', 'drill', 'list', 'global']);
@@ -55,7 +55,7 @@ test('scopes follow the layer: text where a name is typed, and nowhere else', ()
   expect(scopesOf(press(start, running, 'quit'))).toEqual(['dialog', 'global']);
 });
 
-test('the menu keeps its drill while plans change, and falls back to the first when it goes', () => {
+test('the menu keeps its selected drill when plans change, and falls back to the first if it disappears', () => {
   const menu = reduce(press(start, shown, 'break'), { ui: 'jump', to: 'last' }, shown);
   expect(menu.layers.at(-1)).toMatchObject({ drill: 'redis-master-kill' });
   const fewer: Shown = { ...shown, plans: [redisKill, plan()] };
@@ -66,7 +66,7 @@ test('the menu keeps its drill while plans change, and falls back to the first w
   expect(kinds(press(menu, { ...shown, plans: [] }, 'choose'))).toEqual(['drills']);
 });
 
-describe('Enter in the dialog', () => {
+describe('Enter in the confirmation dialog', () => {
   const asking = (typed: string): UiState => ({
     ...start,
     layers: [
@@ -75,14 +75,14 @@ describe('Enter in the dialog', () => {
     ],
   });
 
-  test('starts what was confirmed, as it is planned now', () => {
+  test('starts the confirmed drill with its current plan', () => {
     const now = plan({ tolerance: {} });
     const { state, start: started } = confirmed(asking('patroni2'), now);
     expect(started).toBe(now);
     expect(kinds(state)).toEqual(['drill']);
   });
 
-  test('starts nothing for another text, a moved role, a new obstacle, or a stack that is not seen', () => {
+  test('starts nothing after wrong text, a role change, a newly missing prerequisite or without a current plan', () => {
     for (const [typed, now, expected] of [
       ['patroni', plan(), { trouble: { kind: 'wrong' } }],
       ['', plan(), { trouble: { kind: 'wrong' } }],
@@ -97,14 +97,14 @@ describe('Enter in the dialog', () => {
     }
   });
 
-  test('a container made anew under the same name is somebody else', () => {
+  test('treats a recreated container with the same name as a different target', () => {
     const { breaks } = plan();
     const anew = breaks.map((each) => ({ ...each, targets: each.targets.map((t) => ({ ...t, containerId: 'new' })) }));
     expect(confirmed(asking('patroni2'), plan({ breaks: anew })).start).toBeNull();
   });
 });
 
-test('q at the root asks while a drill runs; q again quits, Esc goes back', () => {
+test('q on the overview asks for confirmation during a drill; q again quits and Esc cancels', () => {
   const asked = press(start, running, 'quit');
   expect([kinds(asked), asked.ended]).toEqual([['leave'], false]);
   expect(press(asked, running, 'quit').ended).toBe(true);
@@ -113,14 +113,14 @@ test('q at the root asks while a drill runs; q again quits, Esc goes back', () =
   expect(isEnabled(asked, { ui: 'accept' })).toBe(false);
 });
 
-test('healing that ends after its dialog was closed changes nothing', () => {
+test('a heal result is ignored if its dialog was already closed', () => {
   expect(healed(start, 'done', ['x'])).toEqual(start);
   expect(healed(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
     { kind: 'heal', stage: 'done', said: ['x'] },
   ]);
 });
 
-test('everybody a drill is about is named once', () => {
+test('each target of a drill is listed once', () => {
   expect(targetNames(cascade)).toBe('etcd1, patroni2 and redis1');
   expect(targetNames(plan({ breaks: [...plan().breaks, ...plan().breaks] }))).toBe('patroni2');
 });

@@ -7,17 +7,17 @@ import { clipboardSequence, clippingOf, setClipboard } from '../../../source/ui/
 const decoded = (base64: string) => Buffer.from(base64, 'base64').toString();
 const plain = (text: string) => `\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`;
 
-test('a terminal is told in base64, whatever the text holds', () => {
+test('any text is sent to the terminal as base64', () => {
   expect(clipboardSequence('a\x1b]b\n✓', { TERM: 'xterm-256color' })).toBe(plain('a\x1b]b\n✓'));
 });
 
-test('tmux is told in both ways that it may listen to, also where only TERM tells of it', () => {
+test('tmux gets both the plain and the wrapped sequence, even if only TERM indicates tmux', () => {
   const both = `${plain('x')}\x1bPtmux;\x1b${plain('x')}\x1b\\`;
   expect(clipboardSequence('x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe(both);
   expect(clipboardSequence('x', { TERM: 'tmux-256color' })).toBe(both);
 });
 
-test('screen passes it on in pieces shorter than its limit', () => {
+test('GNU screen gets the sequence in chunks shorter than its limit', () => {
   const text = 'é'.repeat(3_000);
   const pieces = clipboardSequence(text, { STY: '1.pts', TERM: 'screen' })
     .split('\x1b\\')
@@ -29,7 +29,7 @@ test('screen passes it on in pieces shorter than its limit', () => {
   expect(pieces.map((piece) => piece.slice(2)).join('')).toBe(plain(text));
 });
 
-test('what is too much is cut at a line, or within the only one between two characters', () => {
+test('oversized text is cut at a line boundary, or at a character boundary if it is one line', () => {
   expect(clippingOf(['a', 'b'])).toEqual({ text: 'a\nb', lines: 2, cut: false });
   expect(clippingOf([])).toEqual({ text: '', lines: 0, cut: false });
   const many = clippingOf(Array.from({ length: 100 }, () => 'x'.repeat(999)));
@@ -42,7 +42,7 @@ test('what is too much is cut at a line, or within the only one between two char
   }
 });
 
-/** A tmux that keeps what it is given and ends as it is told. */
+/** Creates a fake tmux that records its arguments and input and exits with `status`. */
 function fakeTmux(status: number) {
   const folder = mkdtempSync(join(tmpdir(), 'paws-clipboard-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -53,7 +53,7 @@ function fakeTmux(status: number) {
   return { env, kept: () => readFileSync(kept, 'utf8') };
 }
 
-test('inside tmux it is tmux that sets the clipboard', async () => {
+test('inside tmux, the clipboard is set by running tmux', async () => {
   const tmux = fakeTmux(0);
   const written: string[] = [];
   await setClipboard('two\nlines', tmux.env, (sequence) => written.push(sequence));
@@ -61,7 +61,7 @@ test('inside tmux it is tmux that sets the clipboard', async () => {
   expect(written).toEqual([]);
 });
 
-test('a tmux that cannot, or that is not there, is told by escape sequences', async () => {
+test('falls back to escape sequences if tmux fails or is missing', async () => {
   for (const env of [fakeTmux(1).env, { TMUX: 'x', PATH: '/nowhere' }]) {
     const written: string[] = [];
     await setClipboard('text', env, (sequence) => written.push(sequence));

@@ -12,7 +12,7 @@ import { type FakeLine, fakeLogs } from '../../screens/fake-logs.ts';
 const lines = (texts: readonly string[], newest = 0): FakeLine[] =>
   texts.map((text, index) => ({ ago: newest + (texts.length - index) * 10, service: 'etcd1', text }));
 
-/** Effects and reducer together, as the app has them, with a log of all services open; everything that is kept shows. */
+/** Wires the effects and the reducer together as the app does, and opens an unfiltered log of all services. */
 function surroundings(logs: Logs) {
   let state: UiState = { ...initialState, logs: true };
   const written: string[] = [];
@@ -59,14 +59,14 @@ function surroundings(logs: Logs) {
 const copied = (written: readonly string[]) =>
   written.map((sequence) => Buffer.from(sequence.slice('\x1b]52;c;'.length, -1), 'base64').toString());
 
-test('streams go along with the services that are shown, and end with the log', () => {
+test('streams follow the selected services and stop when the log closes', () => {
   const logs = fakeLogs(lines(['x']), { services: ['etcd1', 'redis1'] });
   const { press } = surroundings(logs);
   press('log-services', 'accept', 'log-wrap', 'log-follow', 'logs', 'logs');
   expect(logs.chosen).toEqual([null, ['etcd1'], [], null]);
 });
 
-test('from an event over a log, its logs are the one log: followed, searched, and left by J', () => {
+test('opening logs from the events screen replaces a log that is already open below it', () => {
   const logs = fakeLogs(lines(['x']), { services: ['etcd1', 'redis1'] });
   const { press, state, log } = surroundings(logs);
   press('log-services', 'accept', 'events', 'log-jump');
@@ -76,7 +76,7 @@ test('from an event over a log, its logs are the one log: followed, searched, an
   expect(state().layers.map(({ kind }) => kind)).toEqual(['log', 'events']);
 });
 
-test('every keystroke is searched for, and nothing is any more once the log is closed', () => {
+test('every keystroke updates the search, and closing the log clears it', () => {
   const searched: (string | null)[] = [];
   const fake = fakeLogs(lines(['x']));
   const finder: Finder = { ...fake.finder, search: (pattern) => searched.push(pattern) };
@@ -88,7 +88,7 @@ test('every keystroke is searched for, and nothing is any more once the log is c
   expect(searched).toEqual(['a', 'ab', 'a', null]);
 });
 
-test('what is new is counted from when the following ended', () => {
+test('new lines are counted from when following was paused', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']));
   const { press, log } = surroundings(logs);
   press({ ui: 'move', by: -1 });
@@ -100,7 +100,7 @@ test('what is new is counted from when the following ended', () => {
   expect(log()?.pausedAt).toBe(4);
 });
 
-test('no match is only so far while the search goes on', () => {
+test('reports "no match yet" while the search is still running', () => {
   const fake = fakeLogs(lines(['a']));
   const going = { pattern: 'zz', hits: 0, tested: 0, total: 1, caughtUp: false, trouble: null };
   const { press, type, said } = surroundings({ ...fake, finder: { ...fake.finder, state: going } });
@@ -110,7 +110,7 @@ test('no match is only so far while the search goes on', () => {
   expect(said()).toBe('no match yet');
 });
 
-test('marked lines are copied in their order, as they were written', () => {
+test('marked lines are copied in log order with their original text', () => {
   const logs = fakeLogs(lines(['one', '\x1b[31mtwo', 'three']));
   const { press, written, said } = surroundings(logs);
   press('log-follow', 'log-mark', { ui: 'move', by: -2 }, 'log-mark', 'log-copy');
@@ -120,7 +120,7 @@ test('marked lines are copied in their order, as they were written', () => {
   expect(copied(written).at(-1)).toBe('\x1b[31mtwo');
 });
 
-test('more than a terminal takes is cut, and said', () => {
+test('a copy that exceeds the terminal limit is truncated, with a message', () => {
   const logs = fakeLogs(lines(Array.from({ length: 80 }, () => 'x'.repeat(999))));
   const { press, written, said } = surroundings(logs);
   press({ ui: 'jump', to: 'first' });
@@ -130,7 +130,7 @@ test('more than a terminal takes is cut, and said', () => {
   expect(copied(written)[0]).toHaveLength(54_999);
 });
 
-test('marks that have fallen out, or a log without lines, are no reason for an empty file', () => {
+test('evicted marks or an empty log produce a message instead of an empty copy or file', () => {
   const logs = fakeLogs(lines(['old']), { bounds: { lines: 2, bytes: 1_000_000 } });
   const { press, written, said } = surroundings(logs);
   press('log-follow', 'log-mark');
@@ -141,7 +141,7 @@ test('marks that have fallen out, or a log without lines, are no reason for an e
   expect(said()).toBe('there is no line to save');
 });
 
-test('a moment is waited for until what there is has been read', () => {
+test('the requested time stays pending until the backlog has been read', () => {
   const logs = fakeLogs([], { services: ['etcd1'], states: { etcd1: 'reading' } });
   const { goal, reach, state, log } = surroundings(logs);
   const at = (ago: number) => now - ago;
@@ -161,7 +161,7 @@ test('a moment is waited for until what there is has been read', () => {
   expect(state().logGoal).toBe(at(5_000));
 });
 
-test('once all has been read, the moment is reached, or there is nothing of it', () => {
+test('once the backlog is read, the log moves to the requested time or gives up if it has no such line', () => {
   for (const [ago, found] of [
     [25, 'b'],
     [-60_000, null],
@@ -175,7 +175,7 @@ test('once all has been read, the moment is reached, or there is nothing of it',
   }
 });
 
-test('what was read before a moment is reached is nothing new, and a moment too old is told', () => {
+test('backlog lines do not count as new, and a time before the oldest line is reported', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']), { services: ['etcd1'] });
   const { goal, reach, said, log } = surroundings(logs);
   goal(now - 3_600_000);
@@ -183,7 +183,7 @@ test('what was read before a moment is reached is nothing new, and a moment too 
   expect([log()?.pausedAt, said()]).toEqual([3, expect.stringMatching(/^what is kept begins at /)]);
 });
 
-test('a key that moves is no longer drawn back to that moment', () => {
+test('moving the cursor cancels the pending jump to a time', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']), { states: { etcd1: 'reading' } });
   const { goal, reach, press, state } = surroundings(logs);
   goal(now - 60_000);

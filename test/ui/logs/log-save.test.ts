@@ -33,11 +33,11 @@ function add(buffer: LogBuffer, lines: readonly string[], first: number): void {
   buffer.settle();
 }
 
-/** Everything that shows, or one line, into a file. */
+/** Saves the given slots, by default all shown lines, to a file. */
 const save = (path: string, { buffer, shown }: ReturnType<typeof filled>, slots = shown.slots()): Promise<string> =>
   saveLines(path, copyLines(slots, buffer, path), sources);
 
-test('plain lines have time and service before them and are otherwise as they were written', async () => {
+test('plain lines are prefixed with time and service and are otherwise unchanged', async () => {
   const path = join(folder(), 'a.log');
   expect(await save(path, filled(['one \x1b[31mred', 'two', 'three ✓']))).toBe(path);
   expect(readFileSync(path, 'utf8')).toBe(
@@ -51,7 +51,7 @@ test('plain lines have time and service before them and are otherwise as they we
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });
 
-test('a name that ends in .json makes each line an object', async () => {
+test('a .json file name produces one JSON object per line', async () => {
   const path = join(folder(), 'a.json');
   await save(path, filled(['{"a":1}', 'x']));
   const objects = readFileSync(path, 'utf8').trim().split('\n');
@@ -68,7 +68,7 @@ test('a name that ends in .json makes each line an object', async () => {
   ]);
 });
 
-test('a file that is there stays as it is', async () => {
+test('an existing file is never overwritten', async () => {
   const path = join(folder(), 'a.b.log');
   writeFileSync(path, 'mine');
   const saved = [await save(path, filled(['x'])), await save(path, filled(['x']))];
@@ -76,7 +76,7 @@ test('a file that is there stays as it is', async () => {
   expect(readFileSync(path, 'utf8')).toBe('mine');
 });
 
-test('of 100 000 lines none is missing, and nothing else waits for long', async () => {
+test('saves all of 100 000 lines without blocking the event loop for long', async () => {
   const all = filled(Array.from({ length: 100_000 }, (_, index) => `line ${index} ${'x'.repeat(80)}`));
   const path = join(folder(), 'a.log');
   const copied = copyLines(all.shown.slots(), all.buffer, path);
@@ -94,11 +94,11 @@ test('of 100 000 lines none is missing, and nothing else waits for long', async 
     .map((line) => Number(line.split(' ')[4]));
   expect(numbers).toHaveLength(100_000);
   expect(numbers.filter((number, index) => number !== index)).toEqual([]);
-  // In one go it would be a handful.
+  // Writing everything at once would take only a few event loop turns.
   expect(turns).toBeGreaterThan(30);
 });
 
-test('what falls out while it is written is in the file, and what comes meanwhile is not', async () => {
+test('lines evicted during the save are included, and lines added during it are not', async () => {
   const old = Array.from({ length: 1_000 }, (_, index) => `old ${index}`);
   const all = filled(old, 1_000);
   const path = join(folder(), 'a.log');
@@ -109,7 +109,7 @@ test('what falls out while it is written is in the file, and what comes meanwhil
   expect(lines.map((line) => line.split(' | ')[1]?.replace(/ … .*/, ''))).toEqual(old);
 });
 
-test('a path is proposed where files can be written', () => {
+test('suggests a path in a writable directory and resolves typed paths', () => {
   expect(proposedPath(now, '/', '/elsewhere')).toBe('/paws-logs-20261123-210411.log');
   expect(proposedPath(now, '/proc/nothing', '/elsewhere')).toBe('/elsewhere/paws-logs-20261123-210411.log');
   expect(pathOf(' ~/a.log ', '/here', '/home/me')).toBe('/home/me/a.log');
@@ -117,7 +117,7 @@ test('a path is proposed where files can be written', () => {
   expect(pathOf('/tmp/a.log', '/here', '/home/me')).toBe('/tmp/a.log');
 });
 
-test('a folder is no file, and none is written beside it', async () => {
+test('saving to a directory fails without creating a numbered file next to it', async () => {
   const inside = join(folder(), 'logs');
   mkdirSync(inside);
   const error = await save(inside, filled(['x'])).catch((thrown: unknown) => thrown);
@@ -125,7 +125,7 @@ test('a folder is no file, and none is written beside it', async () => {
   expect(existsSync(`${inside}-1`)).toBe(false);
 });
 
-test('what went wrong is a sentence', async () => {
+test('save errors are reported as readable messages', async () => {
   const here = folder();
   for (const [path, said] of [
     [join(here, 'none', 'a.log'), `not saved: there is no folder ${join(here, 'none')}`],

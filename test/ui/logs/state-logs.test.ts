@@ -10,7 +10,7 @@ import { isEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
 const id = (position: number): LineId => ({ slot: position, seq: position + 1 });
 const at = ({ slot }: LineId) => slot;
 
-/** Lines `from` to `to`, a second apart, of which the last ten before `bottom` are on screen; those in `hits` match. */
+/** Lines `from` to `to`, one second apart. The ten ending at `bottom` are on screen, and those in `hits` match. */
 type Lines = { from?: number; to?: number; bottom?: number; hits?: readonly number[] };
 function linesShown({ from = 0, to = 99, bottom = to, hits = [] }: Lines = {}): LogShown {
   const within = (position: number) => Math.max(from, Math.min(to, position));
@@ -62,13 +62,13 @@ const up: Intent = { ui: 'move', by: -1 };
 const down: Intent = { ui: 'move', by: 1 };
 
 describe('following', () => {
-  test('ends by going up, where what is shown stays in place', () => {
+  test('pauses on moving up, without scrolling the view', () => {
     const state = press(open, up);
     expect([cursor(state), top(state)]).toEqual([98, 90]);
     expect(cursor(press(open, down))).toBeNull();
   });
 
-  test('is taken up again by G, by f, and by going on past the newest line', () => {
+  test('resumes with G, with f, or by moving past the newest line', () => {
     const away = press(open, up);
     expect(cursor(press(away, { ui: 'jump', to: 'last' }))).toBeNull();
     expect(cursor(press(away, 'log-follow'))).toBeNull();
@@ -77,7 +77,7 @@ describe('following', () => {
     expect(top(press(away, down, down))).toBeNull();
   });
 
-  test('f stops at what is on screen, and so does holding the screen', () => {
+  test('pauses at the visible lines on f or when the screen is held', () => {
     for (const key of ['log-follow', 'hold']) {
       const state = press(open, key);
       expect([key, cursor(state), top(state)]).toEqual([key, 99, 90]);
@@ -85,7 +85,7 @@ describe('following', () => {
     expect(cursor(press(open, 'hold', 'hold'))).toBe(99);
   });
 
-  test('a page moves what is shown along with the cursor', () => {
+  test('paging scrolls the view together with the cursor', () => {
     const state = press(open, { ui: 'page', by: -1 });
     expect([cursor(state), top(state)]).toEqual([90, 81]);
     const half = press(open, { ui: 'page', by: -0.5 });
@@ -94,7 +94,7 @@ describe('following', () => {
     expect([cursor(first), top(first)]).toEqual([0, 0]);
   });
 
-  test('from a line that has fallen out, it goes on at the oldest', () => {
+  test('moving from an evicted line continues at the oldest line', () => {
     const old = press(open, { ui: 'jump', to: 'first' });
     const later: Shown = { ...shown, log: linesShown({ from: 40, to: 140, bottom: 49 }) };
     expect(cursor(pressOn(later, old, down))).toBe(41);
@@ -105,7 +105,7 @@ describe('following', () => {
 describe('a search', () => {
   const typed = insert(press(open, 'filter'), 'ERR');
 
-  test('is typed, kept by Enter, and cleared by Esc before marks and the log', () => {
+  test('is kept by Enter; Esc clears it first, then the marks, then closes the log', () => {
     expect([typed.typing, log(typed).filter, scopesOf(typed)]).toEqual([
       true,
       'ERR',
@@ -122,16 +122,16 @@ describe('a search', () => {
     expect(press(state, 'back').layers).toEqual([]);
   });
 
-  test('q closes the log at once', () => {
+  test('q closes the log immediately', () => {
     expect(press(press(typed, 'accept'), 'quit').layers).toEqual([]);
   });
 
-  test('n and N go from match to match, from following to the newest, and say where there is none', () => {
+  test('n and N move between matches, start at the newest in follow mode, and report when there are no more', () => {
     const newest = pressOn(hits, typed, 'accept', { ui: 'log-hit', by: 1 });
     expect(cursor(newest)).toBe(95);
     expect(top(newest)).toBe(90);
     const before = pressOn(hits, newest, { ui: 'log-hit', by: -1 });
-    // Out of sight: with some lines before it.
+    // An off-screen match is shown with a few lines above it.
     expect([cursor(before), top(before)]).toEqual([50, 47]);
     expect(cursor(pressOn(hits, before, { ui: 'log-hit', by: 1 }))).toBe(95);
     const none = pressOn(hits, newest, { ui: 'log-hit', by: 1 });
@@ -139,13 +139,13 @@ describe('a search', () => {
     expect(log(press(typed, { ui: 'log-hit', by: -1 })).said).toBe('no match');
   });
 
-  test('typed while the log is stopped, brings a match in sight when it is kept; who follows goes on', () => {
+  test('scrolls to a match on Enter if the log is paused, and keeps following otherwise', () => {
     expect(cursor(pressOn(hits, typed, 'accept'))).toBeNull();
     const stopped = pressOn(hits, open, { ui: 'jump', to: 'first' }, 'filter');
     expect(cursor(pressOn(hits, insert(stopped, 'ERR'), 'accept'))).toBe(10);
   });
 
-  test('its keys are there only while there is one', () => {
+  test('has its keys enabled only while there is a pattern', () => {
     for (const ui of ['log-hit', 'log-only'] as const) {
       expect([ui, isEnabled(open, { ui, by: 1 } as Intent)]).toEqual([ui, false]);
       expect([ui, isEnabled(typed, { ui, by: 1 } as Intent)]).toEqual([ui, true]);
@@ -156,7 +156,7 @@ describe('a search', () => {
     expect(log(press(only, 'erase-all')).only).toBe(false);
   });
 
-  test('context grows and shrinks down to none', () => {
+  test('lets the context grow and shrink, down to zero', () => {
     const [more, less]: readonly [Intent, Intent] = [
       { ui: 'log-context', by: 1 },
       { ui: 'log-context', by: -1 },
@@ -166,18 +166,18 @@ describe('a search', () => {
   });
 });
 
-describe('how lines look', () => {
-  test('timestamps go round', () => {
+describe('display options', () => {
+  test('timestamp styles cycle', () => {
     const styles = [1, 2, 3, 4].map((times) => press(open, ...Array(times).fill('log-stamps')).logLook.stamps);
     expect(styles).toEqual(['full', 'relative', 'none', 'time']);
   });
 
-  test('is kept when the log is closed and opened again', () => {
+  test('persist when the log is closed and reopened', () => {
     const state = press(open, 'log-wrap', 'log-raw', 'log-ansi', 'quit');
     expect(openedLog(state, null, null).logLook).toMatchObject({ wrap: true, raw: true, ansi: false });
   });
 
-  test('wrapped lines are not scrolled to the side', () => {
+  test('horizontal scrolling is disabled while lines are wrapped', () => {
     const right: Intent = { ui: 'log-shift', by: 1 };
     const left: Intent = { ui: 'log-shift', by: -1 };
     expect(log(press(open, right, right)).shift).toBe(32);
@@ -187,27 +187,27 @@ describe('how lines look', () => {
   });
 });
 
-describe('menus of toggles', () => {
-  test('Space shows or hides, and Enter keeps what was toggled', () => {
+describe('checkbox menus', () => {
+  test('Space toggles an item, and Enter keeps the selection', () => {
     const state = press(open, 'log-services', 'toggle', down, down, 'toggle', 'accept');
     expect([log(state).services, state.layers.length]).toEqual([['redis1'], 1]);
     expect(log(press(state, 'log-services', up, 'toggle')).services).toEqual(['etcd1', 'redis1']);
   });
 
-  test('Enter without any keeps only this service, or this level and what is worse', () => {
+  test('Enter without toggling selects only this service, or this level and worse', () => {
     expect(log(press(open, 'log-services', down, 'accept')).services).toEqual(['redis1']);
     expect(log(press(open, 'log-levels', down, down, down, 'accept')).levels).toEqual(['warning', 'error', 'fatal']);
     expect(log(press(open, 'log-levels', 'accept')).levels).toBeNull();
   });
 
-  test('they begin at what is shown, so that Enter once more changes nothing', () => {
+  test('open at the current selection, so that Enter changes nothing', () => {
     const one = press(open, 'log-services', down, down, 'accept');
     expect(log(press(one, 'log-services', 'accept')).services).toEqual(['redis2']);
     const worse = press(open, 'log-levels', down, down, down, 'accept');
     expect(log(press(worse, 'log-levels', 'accept')).levels).toEqual(log(worse).levels);
   });
 
-  test('all is no choice at all, so that what comes new is shown too', () => {
+  test('selecting everything removes the filter, so that new services are shown too', () => {
     const some = press(open, 'log-services', 'toggle');
     expect(log(some).services).toEqual(['redis1', 'redis2']);
     expect(log(press(some, 'toggle')).services).toBeNull();
@@ -215,12 +215,12 @@ describe('menus of toggles', () => {
     expect(log(press(open, 'log-levels', 'toggle', 'toggle')).levels).toBeNull();
   });
 
-  test('a service that is chosen and not there stays chosen', () => {
+  test('a selected service that is not listed stays selected', () => {
     const elsewhere = openedLog({ ...initialState, logs: true }, ['gone'], null);
     expect(log(press(elsewhere, 'log-services', 'toggle')).services).toEqual(['etcd1', 'gone']);
   });
 
-  test('their keys are theirs alone', () => {
+  test('only the menu keys are enabled in a menu, and they are disabled outside it', () => {
     expect([isEnabled(open, { ui: 'toggle' }), isEnabled(open, { ui: 'all' })]).toEqual([false, false]);
     const menu = press(open, 'log-levels');
     expect([isEnabled(menu, { ui: 'toggle' }), isEnabled(menu, { ui: 'log-copy' }), scopesOf(menu)[0]]).toEqual([
@@ -231,26 +231,26 @@ describe('menus of toggles', () => {
   });
 });
 
-test('Space marks line after line, and unmarks', () => {
+test('Space marks consecutive lines and unmarks a marked one', () => {
   const state = press(open, up, up, 'log-mark', 'log-mark');
   expect([log(state).marked, cursor(state)]).toEqual([[id(97), id(98)], 99]);
   expect(log(press(state, up, 'log-mark')).marked).toEqual([id(97)]);
 });
 
-test('what a key changed that may not show is said', () => {
+test('display options that may have no visible effect are confirmed with a message', () => {
   const said = (...keys: Parameters<typeof press>[1][]) =>
     keys.map((key, index) => log(press(open, ...keys.slice(0, index + 1))).said ?? String(key));
   expect(said('log-raw', 'log-raw')).toEqual(['lines as they were written', 'lines taken apart']);
   expect(said('log-ansi', 'log-ansi')).toEqual(['colours of lines left out', 'colours of lines kept']);
 });
 
-test('what was said is gone with the next key, typed text included', () => {
+test('the next key press or typed text clears the message', () => {
   const said = told(open, 'copied the line');
   expect(log(press(said, 'log-wrap')).said).toBeNull();
   expect(log(insert(said, 'x')).said).toBeNull();
 });
 
-test('without logs there are no keys of them', () => {
+test('log keys are disabled when logs are unavailable', () => {
   const timeline: UiState = { ...initialState, pane: 'timeline' };
   for (const ui of ['logs', 'log-jump', 'log-copy', 'log-follow'] as const) {
     expect([ui, isEnabled(timeline, { ui })]).toEqual([ui, false]);
@@ -260,7 +260,7 @@ test('without logs there are no keys of them', () => {
   expect(isEnabled({ ...initialState, logs: true }, { ui: 'logs' })).toBe(true);
 });
 
-test('a time is typed where it is asked for, and nothing moves meanwhile', () => {
+test('the time prompt accepts text and disables the movement keys', () => {
   const asked = insert(press(open, 'log-time'), '-1x');
   expect(asked.layers.at(-1)).toEqual({ kind: 'log-time', typed: '-1x', trouble: null });
   expect(press(asked, 'erase').layers.at(-1)).toMatchObject({ typed: '-1' });
@@ -268,6 +268,6 @@ test('a time is typed where it is asked for, and nothing moves meanwhile', () =>
   expect(press(asked, 'back').layers).toEqual(open.layers);
 });
 
-test('another pane closes the log', () => {
+test('switching panes closes the log', () => {
   expect(press(open, { ui: 'pane', to: 'etcd' }).layers).toEqual([]);
 });

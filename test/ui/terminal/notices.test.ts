@@ -6,7 +6,7 @@ import { openScreen, viewOf } from '../../screens/screen.ts';
 const ok = viewOf();
 const broken = viewOf(having(healthySnapshot(), stopped('redis3')));
 
-/** Notices of what a store of the test's own shows, on its own clock. */
+/** Starts verdict notifications with a fake store and a fake clock. */
 function listening(how: Notify = 'osc9') {
   let time = 0;
   let view: typeof ok | null = null;
@@ -50,7 +50,7 @@ function listening(how: Notify = 'osc9') {
   };
 }
 
-test('a verdict that changes is told once, and again when it is ok', () => {
+test('notifies once when the verdict changes, and again when it returns to ok', () => {
   const { show, pass, written } = listening();
   show(ok);
   pass(60_000);
@@ -64,7 +64,7 @@ test('a verdict that changes is told once, and again when it is ok', () => {
   expect(written.slice(1)).toEqual(['\x1b]9;paws: ok\x07']);
 });
 
-test('what comes of the first questions is no change', () => {
+test('ignores verdict changes during the first polls after startup', () => {
   const { show, pass, written } = listening();
   show(viewOf(having(healthySnapshot(), engineLost(1_000))));
   pass(500);
@@ -76,7 +76,7 @@ test('what comes of the first questions is no change', () => {
   expect(written).toEqual([]);
 });
 
-test('of a verdict that goes to and fro, no more is told than one in five seconds, and that is how it is by then', () => {
+test('a flapping verdict notifies at most once in five seconds, with the verdict at that time', () => {
   const { show, pass, written } = listening('bell');
   show(ok);
   pass(10_000);
@@ -86,7 +86,7 @@ test('of a verdict that goes to and fro, no more is told than one in five second
     show(turn % 2 === 0 ? ok : broken);
   }
   expect(written).toHaveLength(1);
-  // By now it is again what was told.
+  // By now the verdict is back to the one that was last notified.
   pass(5_000);
   expect(written).toHaveLength(1);
   show(ok);
@@ -98,7 +98,7 @@ test('of a verdict that goes to and fro, no more is told than one in five second
   expect(written).toHaveLength(3);
 });
 
-test('closed, it waits for nothing', () => {
+test('closing removes the listener and the timer', () => {
   const { show, pass, left, close } = listening();
   show(ok);
   pass(10_000);
@@ -110,7 +110,7 @@ test('closed, it waits for nothing', () => {
   expect(left()).toBe(0);
 });
 
-test('nothing of what others have written gets to the terminal but characters that show', () => {
+test('control characters in untrusted text never reach the terminal', () => {
   const reasons = [{ system: 'redis', level: 'down', text: 'a\x1b]0;b\x07\u009cc; d\n' }] as const;
   const nasty = { ...ok, report: { ...ok.report, stack: 'p\x1bq', verdict: { level: 'down' as const, reasons } } };
   const text = noticeText(nasty);
@@ -120,14 +120,14 @@ test('nothing of what others have written gets to the terminal but characters th
   expect(noticeText({ ...nasty, report: { ...nasty.report, stack: 'x'.repeat(9_000) } }).length).toBeLessThan(200);
 });
 
-test('inside tmux a message is passed on, and a bell is one', () => {
+test('inside tmux a message is wrapped for passthrough, and a bell is sent unchanged', () => {
   expect(noticeSequence('osc9', 'x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe(
     '\x1b]9;x\x07\x1bPtmux;\x1b\x1b]9;x\x07\x1b\\',
   );
   expect(noticeSequence('bell', 'x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe('\x07');
 });
 
-test('on the screen it is written beside the frames, and only where it was asked for', async () => {
+test('the UI writes notifications outside its frames, and only if they are enabled', async () => {
   for (const notify of ['osc777', undefined] as const) {
     const screen = await openScreen(notify === undefined ? {} : { notify });
     screen.pass(10_000);

@@ -4,7 +4,7 @@ import { createPace } from '../../../source/ui/terminal/pace.ts';
 const question = '\x1b[5n';
 const answer = '\x1b[0n';
 
-/** A pace with a clock of its own, and somebody who wants a frame drawn whenever one may be. */
+/** Creates a frame pacer with a fake clock and a caller that requests frames continuously. */
 function paced(frameBytes = 4_000, keyBytes = 4_000) {
   let now = 0;
   let bytes = 0;
@@ -48,7 +48,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
         pace.written();
       }),
     timers: () => timers.size,
-    /** Time passes by single milliseconds; `each` is called after each of them. */
+    /** Advances the clock one millisecond at a time, calling `each` after every step. */
     pass(ms: number, each: (now: number) => void = () => {}) {
       for (const until = now + ms; now < until; ) {
         now += 1;
@@ -63,13 +63,13 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
   };
 }
 
-/** A terminal that answers each question so long after it. */
+/** Simulates a terminal that replies to each query after `delayMs`. */
 const answering = (subject: ReturnType<typeof paced>, delayMs: number) => (now: number) => {
   for (const at of subject.asked) if (at + delayMs === now) subject.pace.heard(answer);
 };
 const gaps = (times: readonly number[]) => times.slice(1).map((time, index) => time - (times[index] ?? 0));
 
-test('the first frame is drawn at once, the next ones 120 ms apart', () => {
+test('the first frame is drawn immediately and later ones 120 ms apart', () => {
   const subject = paced();
   subject.begin();
   expect(subject.frames).toEqual([0]);
@@ -77,7 +77,7 @@ test('the first frame is drawn at once, the next ones 120 ms apart', () => {
   expect(new Set(gaps(subject.frames))).toEqual(new Set([120]));
 });
 
-test('nothing is asked unless somebody has opened it, whoever draws', () => {
+test('no queries are sent unless pacing is open', () => {
   const { close, press, pace, asked } = paced();
   close();
   press();
@@ -85,7 +85,7 @@ test('nothing is asked unless somebody has opened it, whoever draws', () => {
   expect(asked).toEqual([]);
 });
 
-test('what a key changes is drawn at once, also while a frame is under way', () => {
+test("a key's frame is drawn immediately, even while another frame is in flight", () => {
   const subject = paced();
   subject.begin();
   subject.pass(50, answering(subject, 40));
@@ -95,14 +95,14 @@ test('what a key changes is drawn at once, also while a frame is under way', () 
   expect(subject.keyFrames).toEqual([125]);
 });
 
-test('a key that is held down over a slow link never has more than two pages under way', () => {
+test('holding a key down on a slow link keeps at most two pages in flight', () => {
   const subject = paced();
   let freeAt = 0;
   let most = 0;
   const due: number[] = [];
   subject.begin();
   subject.pass(20_000, (now) => {
-    // 20 kB/s: a page takes 200 ms, one after the other.
+    // At 20 kB/s each page takes 200 ms, and pages are sent sequentially.
     while (due.length < subject.asked.length) {
       freeAt = Math.max(freeAt, now) + 200;
       due.push(freeAt);
@@ -112,11 +112,11 @@ test('a key that is held down over a slow link never has more than two pages und
     if (now % 33 === 0) subject.press();
   });
   expect(most).toBe(2);
-  // The link is used all the time.
+  // The link stays fully used.
   expect(subject.keyFrames.length + subject.frames.length).toBeGreaterThan(90);
 });
 
-test('moving a cursor is held up by nothing: it takes few bytes', () => {
+test('cursor moves are never delayed, because their frames are small', () => {
   const subject = paced(4_000, 200);
   subject.begin();
   subject.pass(300, answering(subject, 200));
@@ -124,7 +124,7 @@ test('moving a cursor is held up by nothing: it takes few bytes', () => {
   expect(subject.keyFrames).toHaveLength(8);
 });
 
-test('a frame that wrote nothing asks nothing and holds nothing up', () => {
+test('an empty frame sends no query and causes no delay', () => {
   const subject = paced(0);
   subject.begin();
   subject.pass(240);
@@ -132,14 +132,14 @@ test('a frame that wrote nothing asks nothing and holds nothing up', () => {
   expect(subject.asked).toEqual([]);
 });
 
-test('the next frame waits for the answer, and leaves a fifth of the link to keys', () => {
+test('the next frame waits for the reply plus a fifth of the round trip, leaving room for keys', () => {
   const subject = paced();
   subject.begin();
   subject.pass(4_000, answering(subject, 300));
   expect(new Set(gaps(subject.frames))).toEqual(new Set([360]));
 });
 
-test('larger frames come less often, at most four a second slower', () => {
+test('larger frames are drawn less often, but at least four times per second', () => {
   const larger = paced(7_700);
   larger.begin();
   larger.pass(2_000, answering(larger, 1));
@@ -150,7 +150,7 @@ test('larger frames come less often, at most four a second slower', () => {
   expect(new Set(gaps(huge.frames))).toEqual(new Set([250]));
 });
 
-test('a terminal that never answers is asked twice, then drawn four times a second', () => {
+test('a terminal that never replies is queried twice, then redrawn four times per second', () => {
   const subject = paced();
   subject.begin();
   subject.pass(4_000);
@@ -159,7 +159,7 @@ test('a terminal that never answers is asked twice, then drawn four times a seco
   expect(new Set(gaps(subject.frames.slice(2)))).toEqual(new Set([250]));
 });
 
-test('a link that takes 3 s for a frame is slow, not mute: nothing piles up in it', () => {
+test('a link that takes 3 s per frame is treated as slow, not unresponsive, so frames do not pile up', () => {
   const subject = paced();
   subject.begin();
   let underWay = 0;
@@ -179,14 +179,14 @@ test('a link that takes 3 s for a frame is slow, not mute: nothing piles up in i
   expect(subject.frames.length).toBeGreaterThan(10);
 });
 
-test('no other report is taken for an answer', () => {
+test('other terminal reports are not mistaken for a reply', () => {
   const { pace, begin } = paced();
   begin();
   pace.heard('\x1b[3n');
   expect(pace.quiet()).not.toBe(null);
 });
 
-test('on leaving, the answer that is still to come is waited for, at most 300 ms', async () => {
+test('on exit, an outstanding reply is awaited for up to 300 ms', async () => {
   const subject = paced();
   subject.begin();
   subject.pass(100);
@@ -208,7 +208,7 @@ test('on leaving, the answer that is still to come is waited for, at most 300 ms
   await given;
 });
 
-test('nobody waits for a terminal of which nothing is expected', () => {
+test('exit does not wait if no reply is expected', () => {
   const answered = paced();
   answered.begin();
   answered.pace.heard(answer);
@@ -219,7 +219,7 @@ test('nobody waits for a terminal of which nothing is expected', () => {
   expect(mute.pace.quiet()).toBe(null);
 });
 
-test('while leaving nothing is drawn or asked, and no timer is left when nobody wants a frame', () => {
+test('during exit nothing is drawn or queried, and no timer remains', () => {
   const subject = paced();
   subject.begin();
   subject.pass(10, answering(subject, 1));
@@ -230,7 +230,7 @@ test('while leaving nothing is drawn or asked, and no timer is left when nobody 
   expect(subject.timers()).toBe(0);
 });
 
-test('who asked for a frame can forget it', () => {
+test('a requested frame can be cancelled', () => {
   const subject = paced();
   subject.begin();
   const drawn: string[] = [];
@@ -240,7 +240,7 @@ test('who asked for a frame can forget it', () => {
   expect(drawn).toEqual([]);
 });
 
-test('somebody else has had the terminal: nothing is asked meanwhile, frames go on afterwards, lost answers are not awaited', async () => {
+test('during a terminal handover no queries are sent, and frames then resume without waiting for lost replies', async () => {
   const { pace, begin, frames, asked, pass } = paced();
   begin();
   pass(10);

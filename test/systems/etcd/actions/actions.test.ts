@@ -14,7 +14,7 @@ const named = (id: string): Action => {
   return found;
 };
 
-/** Three members whose gateways note what they are asked. */
+/** Starts three fake member gateways that record their requests. */
 async function gateways(answer: (path: string) => object | undefined) {
   const asked: string[] = [];
   const access: Access[] = [];
@@ -28,7 +28,7 @@ async function gateways(answer: (path: string) => object | undefined) {
   return { access, asked };
 }
 
-test('defragmenting goes from member to member, the leader last, and tells what was freed', async () => {
+test('defragment runs on one member at a time, the leader last, and reports the space freed', async () => {
   const smaller = () =>
     having(
       healthySnapshot(),
@@ -51,7 +51,7 @@ test('defragmenting goes from member to member, the leader last, and tells what 
   expect(before).toBeGreaterThan(0);
 });
 
-test('a full etcd: history dropped up to now, then each member defragmented, though all stay out of space meanwhile', async () => {
+test('free-space compacts to the current revision and defragments each member while the NOSPACE alarm is still active', async () => {
   const full = having(
     healthySnapshot(),
     ...['etcd1', 'etcd2', 'etcd3'].map((name) =>
@@ -73,7 +73,7 @@ test('a full etcd: history dropped up to now, then each member defragmented, tho
   expect(asked[1]).toContain('{"revision":"4711","physical":true}');
 });
 
-test('an alarm is taken back at one member, named by its id with all digits', async () => {
+test('an alarm is disarmed through one member, using the full-precision member id', async () => {
   const alarmed = having(
     healthySnapshot(),
     ...['etcd1', 'etcd2', 'etcd3'].map((name) =>

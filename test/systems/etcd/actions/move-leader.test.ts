@@ -5,10 +5,10 @@ import { startHttp } from '../../../drills/fake-etcd.ts';
 import { three } from '../../../drills/signals.ts';
 import { accessTo } from '../../fake-server.ts';
 
-// Larger than a double holds.
+// These ids are too large for a double to represent exactly.
 const ids = ['5507989300309919293', '13527276051533736772', '3905924939070749999'];
 
-/** Three members that follow the second; the third may be a learner. */
+/** Starts three members with the second as leader. The third can be a learner. */
 async function cluster({ learner = false, refuses = false } = {}) {
   const moves: { member: string; body: unknown }[] = [];
   const access: Access[] = [];
@@ -25,24 +25,27 @@ async function cluster({ learner = false, refuses = false } = {}) {
   return { access, moves };
 }
 
-test('the leader is told to hand over, the id with all its digits', async () => {
+test('the transfer request goes to the leader, with the full-precision target id', async () => {
   const { access, moves } = await cluster();
   expect(await moveEtcdLeader({ access, to: 'etcd3' })).toBe('etcd2 handed leadership to etcd3');
   expect(moves).toEqual([{ member: 'etcd2', body: { targetID: ids[2] } }]);
 });
 
-test('nobody named: the first other member', async () => {
+test('without a target, the first other member is chosen', async () => {
   const { access } = await cluster();
   expect(await moveEtcdLeader({ access, to: null })).toBe('etcd2 handed leadership to etcd1');
 });
 
-test.each(['etcd2', 'etcd3', 'etcd9'])('%s, being leader, a learner, or unknown, is refused before', async (to) => {
-  const { access, moves } = await cluster({ learner: true });
-  await expect(moveEtcdLeader({ access, to })).rejects.toMatchObject({ kind: 'rejected' });
-  expect(moves).toEqual([]);
-});
+test.each(['etcd2', 'etcd3', 'etcd9'])(
+  '%s is rejected without a request, because it is the leader, a learner or unknown',
+  async (to) => {
+    const { access, moves } = await cluster({ learner: true });
+    await expect(moveEtcdLeader({ access, to })).rejects.toMatchObject({ kind: 'rejected' });
+    expect(moves).toEqual([]);
+  },
+);
 
-test("a refusal is told in etcd's words", async () => {
+test("a rejected transfer includes etcd's own error message", async () => {
   const { access } = await cluster({ refuses: true });
   await expect(moveEtcdLeader({ access, to: null })).rejects.toThrow(/said no: etcdserver: request timed out/);
 });

@@ -14,7 +14,7 @@ const flags = ['--name', 'etcd3', '--data-dir=/data/', '--initial-advertise-peer
 const first = ['--initial-cluster-state', 'new', '--initial-cluster=etcd3=http://etcd3:2380'];
 const url = (name: string) => [`http://${name}:2380`];
 
-/** Two members that know each other and, where it is still listed, the third, whose container is told by flags. */
+/** A cluster of two running members and a stopped third, configured by flags, that is in the member list if `listed`. */
 async function cluster({ listed }: { readonly listed: boolean }) {
   const named = (id: number, name: string) => ({ ID: String(id), name, peerURLs: url(name) });
   let members = [named(1, 'etcd1'), named(2, 'etcd2'), ...(listed ? [named(3, 'etcd3')] : [])];
@@ -72,7 +72,7 @@ test.each([
   ]);
 });
 
-test('who works, or leads, or has nobody to take it in, is left alone', () => {
+test('rejoin is unavailable for a healthy member, for the leader and without a quorum', () => {
   const why = (name: string, ...gone: string[]) => {
     const { running } = fakeMeans(having(healthySnapshot(), ...gone.map((one) => stopped(one))));
     return rejoin.unavailable(service(name), running([]).seen);

@@ -9,7 +9,7 @@ const database = randomBytes(100_000);
 const snapshot = Buffer.concat([database, createHash('sha256').update(database).digest()]);
 const never = new AbortController().signal;
 
-/** A member that sends this in pieces of so many bytes. */
+/** A fake gateway that sends these bytes in chunks of `size`. */
 const sending = (bytes: Buffer, size: number): EtcdGateway => ({
   subject: 'etcd1',
   call: async () => expect.fail('unused'),
@@ -28,11 +28,14 @@ async function saved(bytes: Buffer, size: number): Promise<{ written: Buffer; to
   return { written: await written, told };
 }
 
-test.each([1_000, 32, 31, 7, 99_999, 100_032])('in pieces of %i bytes, its digest is right', async (size) => {
-  expect(await saved(snapshot, size)).toEqual({ written: snapshot, told: snapshot.length });
-});
+test.each([1_000, 32, 31, 7, 99_999, 100_032])(
+  'a snapshot sent in chunks of %i bytes passes the digest check',
+  async (size) => {
+    expect(await saved(snapshot, size)).toEqual({ written: snapshot, told: snapshot.length });
+  },
+);
 
-test('what is cut short, or changed on the way, is not taken for a snapshot', async () => {
+test('a truncated or corrupted snapshot is rejected', async () => {
   const changed = Buffer.from(snapshot);
   changed[500] = (changed[500] ?? 0) ^ 1;
   for (const bytes of [snapshot.subarray(0, -1), snapshot.subarray(0, 32), Buffer.alloc(0), database, changed]) {
@@ -40,7 +43,7 @@ test('what is cut short, or changed on the way, is not taken for a snapshot', as
   }
 });
 
-test('a connection that is lost, or a person who does not wait, ends it with a sentence', async () => {
+test('a lost connection and an interruption each fail with their own message', async () => {
   const lost = { ...sending(snapshot, 10), snapshot: () => Promise.reject(new Error('ECONNRESET')) };
   await expect(saveSnapshot(lost, new PassThrough(), never)).rejects.toThrow('etcd1 was lost in the middle');
   const gone = AbortSignal.abort();

@@ -5,7 +5,7 @@ import { docker, ensureImages } from '../../../helpers/stack.ts';
 
 const project = 'paws-space';
 
-/** Room for 16 MB, and a history that fills it: the same key written again and again. */
+/** Fills the 16 MB quota with history by writing the same key repeatedly. */
 const fill = `
 head -c 900000 /dev/urandom | base64 -w 0 > /tmp/value
 until etcdctl endpoint health; do :; done
@@ -19,7 +19,7 @@ async function removed(): Promise<void> {
 
 beforeAll(async () => {
   await ensureImages();
-  await removed(); // of a run that was cut short
+  await removed(); // leftovers of an interrupted run
   const container = await docker.createContainer({
     name: `${project}-etcd-1`,
     Image: 'paws-top/etcd:latest',
@@ -41,7 +41,7 @@ beforeAll(async () => {
 });
 afterAll(removed);
 
-test('an etcd that is full takes writes again after the one action that the doctor names', async () => {
+test('a full etcd accepts writes again after the free-space action that the doctor recommends', async () => {
   await withActions(async ({ until, act }) => {
     await until(
       ({ report }) => report.verdict.reasons.some(({ text }) => /is out of space/.test(text)),

@@ -11,7 +11,7 @@ function open(port: number, more: object = {}) {
   return gateway;
 }
 
-test('with credentials each request carries a token, and a token that is not taken is renewed', async () => {
+test('with credentials, each request carries a token, and a rejected token is renewed', async () => {
   let valid = 'one';
   const seen: (string | undefined)[] = [];
   const { port, asked } = await startHttp((path, _body, _response, { headers }) => {
@@ -29,7 +29,7 @@ test('with credentials each request carries a token, and a token that is not tak
   expect(asked[0]).toMatchObject({ body: { name: 'root', password: 'a secret' } });
 });
 
-test('credentials that nobody asks for are no hindrance', async () => {
+test('credentials cause no error when authentication is disabled', async () => {
   const { port } = await startHttp((path) =>
     path === '/v3/auth/authenticate'
       ? { status: 400, body: { error: 'etcdserver: authentication is not enabled' } }
@@ -43,7 +43,7 @@ test.each([
   [{ status: 404, body: 'not here' }, 'rejected', /no JSON gateway/],
   [{ status: 200, body: '<html>' }, 'garbage', /not JSON/],
   [null, 'timeout', /did not answer within 200 ms/],
-])('%j is told as what it is', async (answer, kind, message) => {
+])('the response %j gives the matching error kind and message', async (answer, kind, message) => {
   const { port } = await startHttp(() => answer);
   await expect(open(port).call('/v3/kv/range', {}, 200)).rejects.toMatchObject({
     kind,
@@ -51,7 +51,7 @@ test.each([
   });
 });
 
-test('a watch hands over whole messages, wherever the chunks were cut, and ends when etcd ends it', async () => {
+test('a watch delivers whole messages regardless of chunk boundaries, and ends when etcd ends it', async () => {
   const { port, asked } = await startHttp((_path, _body, response) => {
     response.writeHead(200);
     response.write('{"result":{"created":true}}\n{"result":{"ev');
@@ -68,7 +68,7 @@ test('a watch hands over whole messages, wherever the chunks were cut, and ends 
 test.each([
   [{ status: 503, body: 'no leader' }, /HTTP 503, no leader/],
   [{ status: 200, body: 'hello\n' }, /a line that is not JSON/],
-])('a watch that is answered by %j rejects', async (answer, message) => {
+])('a watch rejects on the response %j', async (answer, message) => {
   const { port } = await startHttp(() => answer);
   await expect(open(port).watch({ key: base64('x') }, () => undefined)).rejects.toThrow(message);
 });

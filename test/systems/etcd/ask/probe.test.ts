@@ -9,7 +9,7 @@ type Answer = { readonly status: IStatusResponse; readonly members: IMemberListR
 const read = (situation: string) => fixture<Answer>('etcd', situation);
 const hex = (decimal: string) => BigInt(decimal).toString(16);
 
-test('a leader believes in itself, and its ids are hex as etcdctl prints them', () => {
+test('a leader reports itself as leader, with ids in hex as etcdctl prints them', () => {
   const { status } = read('healthy-leader');
   const claim = parseStatus(status);
   expect(claim.memberId).toMatch(/^[0-9a-f]{15,16}$/);
@@ -37,7 +37,7 @@ test('the member list holds ids, names and addresses', () => {
   expect(roster[0]?.peerUrls[0]).toMatch(/:2380$/);
 });
 
-test('a status without a leader, as after the loss of the quorum, is an answer', () => {
+test('a status without a leader, as after a quorum loss, is still valid', () => {
   const claim = parseStatus(read('no-leader').status);
   expect(claim.leaderId).toBeNull();
   expect(claim.raftIndex).toBeGreaterThan(0);
@@ -54,12 +54,12 @@ test.each([
   ['alarm:CORRUPT ', '0', 'CORRUPT'],
   ['memberID:255  alarm:NOSPACE', 'ff', 'NOSPACE'],
   ['memberID: 255 alarm: NOSPACE', 'ff', 'NOSPACE'],
-])('the alarm "%s" is read whatever protobuf omits or pads', (text, memberId, alarm) => {
+])('the alarm "%s" is parsed despite protobuf\'s omitted ids and variable spacing', (text, memberId, alarm) => {
   const status = { ...read('healthy-leader').status, errors: ['etcdserver: no leader', text] };
   expect(parseStatus(status).alarms).toEqual([{ memberId, alarm }]);
 });
 
-test('a learner says so, and tells of the alarm of another member too', () => {
+test('a learner is identified, and also reports the alarm of another member', () => {
   const { status } = read('learner');
   const claim = parseStatus(status);
   expect(claim.learner).toBe(true);
@@ -74,18 +74,18 @@ test('ids above 2^53 keep all their digits', () => {
   expect(parseStatus({ ...status, leader: '9007199254740993' }).leaderId).toBe(hex('9007199254740993'));
 });
 
-test('what etcd before 3.4 leaves out is null', () => {
+test('fields that etcd before 3.4 omits are null', () => {
   const claim = parseStatus({ ...read('healthy-leader').status, raftAppliedIndex: '0', dbSizeInUse: '0' });
   expect(claim.appliedIndex).toBeNull();
   expect(claim.dbInUseBytes).toBeNull();
 });
 
-test('a status without a member is garbage', () => {
+test('a status without a member id is rejected as unreadable', () => {
   const status = { ...read('healthy-leader').status, header: null } as unknown as IStatusResponse;
   expect(() => parseStatus(status, 'etcd1')).toThrow(/^etcd1 answered something that cannot be read/);
 });
 
-test('an etcd without its JSON gateway is asked by gRPC, on the same port and at once', async () => {
+test('without a JSON gateway, the probe immediately falls back to gRPC on the same port', async () => {
   const seen: string[] = [];
   const server = await startServer((socket) => {
     socket.once('data', (data) => {

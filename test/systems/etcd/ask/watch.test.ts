@@ -16,13 +16,13 @@ function settled() {
   return { lines, signals, say, silent: (name: string) => read(name, null, at++) };
 }
 
-test('as long as all follow one leader there is nothing to tell', () => {
+test('no signal is emitted while all members follow the same leader', () => {
   const { lines, say } = settled();
   for (const name of names) say(name, 'etcd1', 4);
   expect(lines()).toEqual([]);
 });
 
-test('a leader that is killed: one that follows nobody has noticed, two that agree have elected', () => {
+test('after the leader dies, one member without a leader signals detected, and two that agree signal elected', () => {
   const { lines, signals, say, silent } = settled();
   silent('etcd1');
   expect(lines()).toEqual([]);
@@ -38,7 +38,7 @@ test('a leader that is killed: one that follows nobody has noticed, two that agr
   expect(signals.at(-1)?.leader).toBe('etcd2');
 });
 
-test('the old leader that wakes up still believing in itself is no news', () => {
+test('an old leader that resumes and still reports itself as leader produces no signal', () => {
   const { lines, say } = settled();
   say('etcd2', 'etcd2', 5);
   say('etcd3', 'etcd2', 5);
@@ -48,7 +48,7 @@ test('the old leader that wakes up still believing in itself is no news', () => 
   expect(before.at(-1)).toBe('elected etcd etcd2 leads in term 5');
 });
 
-test('without a majority nobody is elected', () => {
+test('no election is signalled without a majority', () => {
   const { lines, say, silent } = settled();
   silent('etcd1');
   silent('etcd3');
@@ -57,14 +57,14 @@ test('without a majority nobody is elected', () => {
   expect(lines().some((line) => line.startsWith('elected'))).toBe(false);
 });
 
-test('the same leader in a later term is an election too', () => {
+test('the same leader in a later term also counts as an election', () => {
   const { lines, say } = settled();
   say('etcd2', 'etcd1', 6);
   say('etcd1', 'etcd1', 6);
   expect(lines()).toEqual(['elected etcd etcd1 leads in term 6']);
 });
 
-test('a follower that lost the leader and finds it again says both', () => {
+test('a follower that loses the leader and finds it again produces a signal for each', () => {
   const { lines, say } = settled();
   say('etcd3', null, 4);
   say('etcd3', 'etcd1', 4);

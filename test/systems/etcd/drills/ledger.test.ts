@@ -7,7 +7,7 @@ import { accessTo } from '../../fake-server.ts';
 
 type Reply = { readonly status?: number; readonly body: unknown } | 'hangs' | 'resets';
 
-/** etcd's JSON gateway, as far as a ledger asks it; keys are kept in order, and a put is answered as told. */
+/** A fake of the etcd JSON gateway calls that a ledger uses. Keys are sorted, and `put` can override a put's reply. */
 async function startEtcd(put: (id: string) => Reply | null = () => null, gateway = true) {
   const kept = new Set<string>();
   const text = (base64: unknown) => Buffer.from(String(base64), 'base64').toString();
@@ -54,7 +54,7 @@ async function ledgerOf(port: number, most: number, more: Partial<Access> = {}):
   return ledger;
 }
 
-test('what is acknowledged is a key, read back and deleted', async () => {
+test('each acknowledged write is a key that can be read back and deleted', async () => {
   const { port, kept } = await startEtcd();
   const ledger = await ledgerOf(port, 3);
   await ledger.open();
@@ -66,7 +66,7 @@ test('what is acknowledged is a key, read back and deleted', async () => {
   expect(kept.size).toBe(0);
 });
 
-test('a long run is read by pages, and another run is none of it', async () => {
+test('a long run is read in pages and excludes the keys of other runs', async () => {
   const { port, kept } = await startEtcd();
   for (let nth = 1; nth <= 4321; nth += 1) kept.add(`paws-top/ledger/r1/r1-${nth}`);
   kept.add('paws-top/ledger/r0/r0-1').add('paws-top/ledger/r10/r10-1');
@@ -89,19 +89,19 @@ test.each([
   await expect.poll(() => ledger.attempts()[0]).toMatchObject({ outcome, why: expect.stringContaining(error) });
 });
 
-test.each(['hangs', 'resets'] as const)('a member that %s with a put is indeterminate', async (how) => {
+test.each(['hangs', 'resets'] as const)('a put is indeterminate if the member %s', async (how) => {
   const { port } = await startEtcd(() => how);
   const ledger = await ledgerOf(port, 1);
   ledger.start();
   await expect.poll(() => ledger.attempts()[0]?.outcome).toBe('indeterminate');
 });
 
-test('without a gateway, opening says so', async () => {
+test('opening fails with a clear error if there is no JSON gateway', async () => {
   const { port } = await startEtcd(undefined, false);
   await expect((await ledgerOf(port, 1)).open()).rejects.toThrow(/has no JSON gateway$/);
 });
 
-test('credentials are shown before anything is asked', async () => {
+test('the ledger authenticates before its first request', async () => {
   const { port } = await startEtcd();
   const ledger = await ledgerOf(port, 2, { credentials: { username: 'root', password: 'a secret' } });
   await expect(ledger.open()).rejects.toMatchObject({ kind: 'unauthorized' });

@@ -17,7 +17,7 @@ beforeEach(() => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
 });
 
-/** The healthy stack, which patroni2 leads; `act` is each process that is run beside its Postgres. */
+/** Sets up the healthy stack with patroni2 as leader. `act` simulates each process that is run in its container. */
 function world(act: (process: FakeProcess) => void) {
   const fake = fakeMeans(healthySnapshot());
   const { access, details } = databaseOf('patroni2');
@@ -38,7 +38,7 @@ const dumping = (process: FakeProcess) => {
   process.exit(0);
 };
 
-test('the leader is dumped into a file, with its password in the environment only', async () => {
+test('dumps the leader to a file and passes the password only through the environment', async () => {
   const seen: FakeProcess[] = [];
   const { run } = world((process) => {
     seen.push(process);
@@ -51,7 +51,7 @@ test('the leader is dumped into a file, with its password in the environment onl
   expect(seen[0]?.env).toMatchObject({ PGPASSWORD: 'hush-hush', PGUSER: 'postgres' });
 });
 
-test('a name that ends in .gz is compressed', async () => {
+test('compresses the dump if the file name ends in .gz', async () => {
   await world(dumping).run(backupAction, 'x.sql.gz');
   expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).toString()).toBe(aDump());
 });
@@ -82,7 +82,7 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
     },
     /^pg_dumpall on patroni2 was lost in the middle; nothing was kept$/,
   ],
-])('no file, and none that was there is touched, when %s', async (_, act, why) => {
+])('writes no file and keeps the existing one when %s', async (_, act, why) => {
   const { running } = world(act);
   writeFileSync(join(folder, 'x.sql'), 'before');
   await expect(backupAction.run(running('x.sql', 'replace'))).rejects.toThrow(why);
@@ -90,7 +90,7 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe('before');
 });
 
-test('a leader that leads no more by the end is not believed', async () => {
+test('discards the dump if the leader changed while it was taken', async () => {
   const { run, change } = world((process) => {
     change(patroni3Leads);
     dumping(process);
@@ -100,7 +100,7 @@ test('a leader that leads no more by the end is not believed', async () => {
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('interrupted, it leaves no half file', async () => {
+test('an interrupted backup leaves no partial file', async () => {
   const stop = new AbortController();
   const { running } = world((process) => {
     process.say(aDump().slice(0, 100));
@@ -110,7 +110,7 @@ test('interrupted, it leaves no half file', async () => {
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('without Patroni, or without a leader, it says so', () => {
+test('backup and restore are unavailable without Patroni', () => {
   const target = cluster('patroni');
   const { seen } = world(dumping).running('x.sql');
   for (const action of [backupAction, restoreAction]) {
@@ -120,7 +120,7 @@ test('without Patroni, or without a leader, it says so', () => {
   }
 });
 
-test('a file that is there is replaced only when that is chosen', async () => {
+test('replaces an existing file only if the user chooses to', async () => {
   const { running } = world(dumping);
   writeFileSync(join(folder, 'x.sql'), 'before');
   const preview = await backupAction.preview(running('x.sql'));
@@ -142,7 +142,7 @@ const facts = {
   maxWalBytes: 2 ** 30,
   leftoverBytes: 0,
 };
-/** A server with so many kilobytes free, which fails the test if it is sent anything but a query. */
+/** Simulates a server with `free` kilobytes of disk space. Fails the test if it receives any SQL other than a SELECT. */
 const server = (free: number) => async (process: FakeProcess) => {
   const sql = await process.stdin;
   if (sql === '') process.say(`/dev/vda 9000000 1 ${free} 1% /data\n`);
@@ -153,7 +153,7 @@ const server = (free: number) => async (process: FakeProcess) => {
   process.exit(0);
 };
 
-test('a restore says first what it replaces, adds and leaves', async () => {
+test('the restore preview lists what is replaced, added and left unchanged', async () => {
   writeFileSync(join(folder, 'x.sql'), aDump());
   const preview = await restoreAction.preview(world(server(8_000_000)).running('x.sql'));
   expect(preview).toMatchObject({ refused: null, choices: [{ id: 'go' }] });
@@ -172,7 +172,7 @@ test.each([
     aDump().replace('CREATE SCHEMA mine', 'CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA public'),
     8_000_000,
   ],
-])('%s only an in-place restore is offered, and not as the default', async (_, dump, free) => {
+])('%s, only an in-place restore is offered, and it is not the default choice', async (_, dump, free) => {
   writeFileSync(join(folder, 'x.sql'), dump);
   const { running } = world(server(free));
   const { choices } = await restoreAction.preview(running('x.sql'));
@@ -180,7 +180,7 @@ test.each([
   expect(await restoreAction.run(running('x.sql', 'leave'))).toBe('left as it was');
 });
 
-test('what is no whole dump is refused before anything is sent', async () => {
+test('rejects a truncated or missing dump before sending anything to the server', async () => {
   writeFileSync(join(folder, 'x.sql'), aDump().slice(0, -60));
   const { run, running } = world(() => expect.fail('nothing is sent'));
   expect((await restoreAction.preview(running('x.sql'))).refused).toContain('cut short');

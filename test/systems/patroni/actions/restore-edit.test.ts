@@ -41,7 +41,7 @@ const planFor = (text: string): RestorePlan => ({
   },
 });
 
-test('a dump tells what is in it, however it comes', () => {
+test('summarises a dump correctly for any chunk size', () => {
   const expected = {
     problem: null,
     complete: true,
@@ -57,7 +57,7 @@ test('a dump tells what is in it, however it comes', () => {
   expect(facts(`\uFEFF${aDump()}`)).toMatchObject(expected);
 });
 
-test('a dump that is cut short anywhere is refused', () => {
+test('rejects a dump that is truncated at any position', () => {
   const text = aDump();
   const whole = text.trimEnd().length;
   for (let length = 0; length < whole; length++) expect(facts(text.slice(0, length)).problem).not.toBeNull();
@@ -77,7 +77,7 @@ test.each([
   expect(facts(text).problem).toMatch(why);
 });
 
-test('UTF-16, and a dump of a newer server, are refused', () => {
+test('rejects a UTF-16 dump and a dump from a newer server', () => {
   const utf16 = readDump();
   utf16.push(Buffer.from(`\uFEFF${aDump()}`, 'utf16le'));
   expect(utf16.facts().problem).toMatch(/UTF-16/);
@@ -85,7 +85,7 @@ test('UTF-16, and a dump of a newer server, are refused', () => {
   expect(versionProblem('x.sql', facts(aDump()), 140_005)).toMatch(/15\.18, newer/);
 });
 
-test('new roles come first; existing ones change in the swap, and keep their passwords', () => {
+test('creates new roles first, and alters existing ones in the swap without changing their passwords', () => {
   const linesOf = (script: Buffer) =>
     script
       .toString()
@@ -114,7 +114,7 @@ test('the edited dump names no live database and no role, and keeps its line num
   expect(text.split('\n')).toHaveLength(aDump().split('\n').length);
 });
 
-test('quoted text goes through as it is, whatever it looks like', () => {
+test('passes quoted text through unchanged, even if it looks like a statement', () => {
   const line = fc.constantFrom(
     '\\connect paws',
     'ALTER DATABASE paws OWNER TO x;',
@@ -136,7 +136,7 @@ test('quoted text goes through as it is, whatever it looks like', () => {
   );
 });
 
-test('a backup that was taken during a restore does not bring back its temporary objects', () => {
+test('a backup taken during a restore does not bring back the temporary objects of that restore', () => {
   const run = 'paws_top_restore_ffffffff';
   const dump = aDump()
     .replace('GRANT paws', `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT paws`)
@@ -148,12 +148,12 @@ test('a backup that was taken during a restore does not bring back its temporary
   expect(`${prepareScript(plan)}${swapScript(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
 });
 
-test('rows go through as they are, whatever they look like and however they come', () => {
+test('passes COPY rows through unchanged for any content and chunk size', () => {
   const nasty = [
     ...['\\.', '\\\\.', '-- Database "postgres" dump', '\\connect postgres', 'CREATE ROLE paws;', ''],
     ...['DROP DATABASE paws;', '-- PostgreSQL database cluster dump complete', 'COPY x FROM stdin;', 'x'.repeat(99)],
   ];
-  // As COPY writes it: a backslash is two.
+  // COPY escapes a backslash by doubling it.
   const row = fc.oneof(fc.constantFrom(...nasty), fc.string()).map((text) => text.replace(/[\\\n\r]/g, '\\\\'));
   fc.assert(
     fc.property(fc.array(row), fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), (rows, sizes) => {
@@ -167,7 +167,7 @@ test('rows go through as they are, whatever they look like and however they come
   );
 });
 
-test('the schema paws_top of earlier versions is left out, and nothing else', () => {
+test('omits the legacy paws_top schema and nothing else', () => {
   const thing = (name: string, type: string, schema: string, data = '') =>
     `--\n-- ${data}Name: ${name}; Type: ${type}; Schema: ${schema}; Owner: postgres\n--\n\n`;
   const database = (text: string) =>

@@ -41,7 +41,7 @@ test.each([['max_connections'], ['= 60'], ['pause = true'], ['cluster_name = oth
   },
 );
 
-test('the difference has the lines that change, under what they stand', () => {
+test('the diff shows the changed lines under their parent keys', () => {
   expect(diffOf(config, parseSetting('max_connections = 60'))).toEqual([
     { sign: ' ', text: 'postgresql:' },
     { sign: ' ', text: '  parameters:' },
@@ -57,12 +57,12 @@ test('the difference has the lines that change, under what they stand', () => {
   expect(diffOf(config, parseSetting('seq_page_cost ='))).toEqual([]);
 });
 
-test('numbers, sizes and switches may be kept, a text may hold a secret', () => {
+test('redacts free text but not numbers, sizes or on/off values', () => {
   for (const value of [60, 1.5, true, null, '4MB', '30 s', '-1', 'off']) expect(keptOf(value)).toBe(value);
   for (const value of ['hunter2', '7hunter', 'KEY=x cp %p', '']) expect(keptOf(value)).toBe('…');
 });
 
-test('timings that a lease does not outlive are warned of', () => {
+test('warns about timings that the leader lease does not outlast', () => {
   expect(timingWarnings(config, parseSetting('retry_timeout = 10'))).toEqual([
     'loop_wait + 2 × retry_timeout is 22 s, more than ttl 20 s: a leader that is slow to reach etcd once is demoted.',
   ]);
@@ -72,7 +72,7 @@ test('timings that a lease does not outlive are warned of', () => {
   expect(timingWarnings(config, parseSetting('loop_wait = 3'))).toEqual([]);
 });
 
-test('whose parameter it is', () => {
+test('distinguishes PostgreSQL parameters from Patroni settings', () => {
   expect(parameterOf(parseSetting('work_mem = 1MB'))).toBe('work_mem');
   expect(parameterOf(parseSetting('ttl = 20'))).toBeNull();
 });
@@ -94,6 +94,6 @@ test.each([
   ],
   [{ type: 'integer', name: 'max_connections' }, 25, null],
   [{ context: 'internal' }, 1, "x is told by PostgreSQL and can't be set"],
-])('a parameter %j as %j', (parts, value, why) => {
+])('validates a parameter %j against the value %j', (parts, value, why) => {
   expect(unfit({ ...parameter, ...parts }, value)).toBe(why);
 });

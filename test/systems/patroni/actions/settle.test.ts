@@ -5,7 +5,7 @@ import { startHttp } from '../../../drills/fake-etcd.ts';
 import { three } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
-/** A Patroni of three with one configuration; the first has no REST interface that answers. */
+/** Fakes three Patroni members that share one configuration. The first member's REST API is unreachable. */
 async function cluster(config: Record<string, unknown>) {
   const asked: unknown[] = [];
   let told = config;
@@ -29,7 +29,7 @@ async function cluster(config: Record<string, unknown>) {
   return { access, asked, config, stale };
 }
 
-test('a setting that was not there is taken out again, and twice is as good as once', async () => {
+test('removes a setting that was previously unset, and is idempotent', async () => {
   const { access, asked, config } = await cluster({ ttl: 20 });
   const settle = await patroniSettleFor(access);
   config.synchronous_node_count = 2;
@@ -39,7 +39,7 @@ test('a setting that was not there is taken out again, and twice is as good as o
   expect(asked[0]).toEqual({ method: 'PATCH', path: '/config', body: { synchronous_node_count: null } });
 });
 
-test('a setting that had a value has it again', async () => {
+test('restores the previous value of a setting', async () => {
   const { access, config } = await cluster({ synchronous_node_count: 1 });
   const settle = await patroniSettleFor(access);
   config.synchronous_node_count = 4;
@@ -47,7 +47,7 @@ test('a setting that had a value has it again', async () => {
   expect(config).toEqual({ synchronous_node_count: 1 });
 });
 
-test('a member that still tells the configuration of before is not believed', async () => {
+test('undoes the change even if a member still reports the old configuration', async () => {
   const { access, config, stale } = await cluster({ ttl: 20 });
   const settle = await patroniSettleFor(access);
   config.synchronous_node_count = 2;
@@ -56,7 +56,7 @@ test('a member that still tells the configuration of before is not believed', as
   expect(config).toEqual({ ttl: 20 });
 });
 
-test('where nobody answers, that is said', async () => {
+test('throws if no member answers', async () => {
   const { access } = await cluster({});
   await expect(
     settlePatroni(

@@ -14,7 +14,7 @@ type Answer = { readonly status: number; readonly text: string };
 
 const one = (): string => 'pg-one';
 
-/** A Patroni of three whose leader is the first; POSTs are answered by `answer`. */
+/** Fakes three Patroni members with the first as leader. Every POST gets `answer` as its response. */
 async function cluster(answer: Answer, { sync = true, leader = one, asked = [] as unknown[] } = {}) {
   const access: Access[] = [];
   const names = ['pg-one', 'pg-two', 'pg-three'];
@@ -38,7 +38,7 @@ async function cluster(answer: Answer, { sync = true, leader = one, asked = [] a
 
 const fine = { status: 200, text: 'Successfully switched over to "pg-three"' };
 
-test('the leader is asked, by the names that Patroni knows, for the sync standby', async () => {
+test("asks the leader to switch over to the sync standby, using Patroni's member names", async () => {
   const { access, asked } = await cluster(fine);
   expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: null })).toBe(fine.text);
   expect(asked).toEqual([
@@ -51,14 +51,14 @@ test('the leader is asked, by the names that Patroni knows, for the sync standby
   ]);
 });
 
-test('without a sync standby the choice is left to Patroni', async () => {
+test('lets Patroni choose the candidate if there is no sync standby', async () => {
   const { access, asked } = await cluster(fine, { sync: false });
   await switchOverPatroni({ access, leader: 'patroni1', candidate: null });
   expect(asked).toMatchObject([{ body: { leader: 'pg-one' } }]);
   expect(asked).not.toMatchObject([{ body: { candidate: expect.anything() } }]);
 });
 
-test('a refusal is told in its own words, and the password is not', async () => {
+test("a refusal includes Patroni's message but not the password", async () => {
   const { access } = await cluster({ status: 412, text: 'candidate name does not match with sync_standby' });
   const refused = switchOverPatroni({ access, leader: 'patroni1', candidate: 'patroni2' });
   await expect(refused).rejects.toMatchObject({
@@ -68,7 +68,7 @@ test('a refusal is told in its own words, and the password is not', async () => 
   await expect(refused).rejects.not.toThrow(/secret/);
 });
 
-test('an unknown status is watched on, and good when somebody else leads in the end', async () => {
+test('keeps polling after "status unknown" and succeeds when a new leader appears', async () => {
   const unknown = { status: 503, text: 'Switchover status unknown' };
   let looks = 0;
   const leader = () => (asked.length > 0 && ++looks > 4 ? 'pg-two' : 'pg-one');
@@ -78,14 +78,14 @@ test('an unknown status is watched on, and good when somebody else leads in the 
   expect(asked).toHaveLength(1);
 });
 
-test('a switchover that failed is not watched on', async () => {
+test('does not keep polling after a failed switchover', async () => {
   const { access } = await cluster({ status: 503, text: 'Switchover failed' });
   const startedAt = performance.now();
   await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toThrow(/Switchover failed/);
   within(performance.now() - startedAt, 2_000);
 });
 
-test('one that Patroni gives up is asked for once more, a refusal is not', async () => {
+test('retries a switchover that Patroni abandoned, but not one that it refused', async () => {
   const said: string[] = [];
   const failed = await cluster({ status: 503, text: 'Switchover failed' });
   const ask = { leader: 'patroni1', candidate: 'patroni2' };
@@ -98,7 +98,7 @@ test('one that Patroni gives up is asked for once more, a refusal is not', async
   expect(refused.asked).toHaveLength(1);
 });
 
-test('a failover names only the candidate, and is asked of whoever answers', async () => {
+test('a failover request names only the candidate and goes to any responsive member', async () => {
   const { access, asked } = await cluster(fine);
   const [first, ...others] = access;
   if (first === undefined) throw new Error('no members');
@@ -107,7 +107,7 @@ test('a failover names only the candidate, and is asked of whoever answers', asy
   expect(asked).toMatchObject([{ member: 'patroni2', path: 'POST /failover', body: { candidate: 'pg-two' } }]);
 });
 
-test('when nobody answers nothing is sent', async () => {
+test('fails as unreachable if no member answers', async () => {
   const endpoint = { via: 'published', host: '127.0.0.1', port: await closedPort() } as const;
   const access = three('patroni').map((member) => ({ ...accessTo(1, 'patroni'), member, endpoint }));
   await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toMatchObject({

@@ -15,13 +15,13 @@ const etcd = (port: number, n: number): Access => {
   return { ...access, member: { ...access.member, name: `etcd${n}` } };
 };
 
-/** Of one cluster. */
+/** Starts two members of the same etcd cluster. */
 async function twoMembers() {
   const one = await startEtcd();
   return [one, await startEtcd({ store: one.store })] as const;
 }
 
-/** Keeps the keys of these; what is told for the timeline, by its text. */
+/** Watches Patroni's keys on these etcd members and collects the emitted events. */
 async function keeping(...access: readonly Access[]) {
   const heard = collect();
   const pushes: Push[] = [];
@@ -41,7 +41,7 @@ async function keeping(...access: readonly Access[]) {
 }
 const again = /watched again/;
 
-test('each key at each member is watched, but not those that change with every write', async () => {
+test('watches all keys except those that change with every write', async () => {
   const one = await startEtcd();
   await keeping(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
@@ -52,7 +52,7 @@ test('each key at each member is watched, but not those that change with every w
   ]);
 });
 
-test('what a key says becomes an event, told by whoever told first', async () => {
+test('turns key changes into events, attributed to the etcd member that reported them first', async () => {
   const one = await startEtcd();
   const { pushes, next } = await keeping(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
@@ -84,7 +84,7 @@ test('what a key says becomes an event, told by whoever told first', async () =>
   ]);
 });
 
-test('a watch that dies beside another says that nothing was missed, once', async () => {
+test('reports once that nothing was missed when one of two watches breaks and recovers', async () => {
   const [one, two] = await twoMembers();
   const { lines, next, troubles } = await keeping(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
@@ -101,7 +101,7 @@ test('a watch that dies beside another says that nothing was missed, once', asyn
   expect(one.watches.slice(2).toSorted()).toEqual(['101', '103']);
 });
 
-test('where nobody watched for a while, one line says so for all, and what happened is marked as late', async () => {
+test('after all watches were down, reports one recovery and marks the missed changes as late', async () => {
   const [one, two] = await twoMembers();
   const { pushes, lines, next } = await keeping(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
@@ -120,7 +120,7 @@ test('where nobody watched for a while, one line says so for all, and what happe
   expect(since).toBeLessThan(pushes[0]?.at ?? 0);
 });
 
-test('what happened while nobody watched is late, whichever member tells it', async () => {
+test('marks a change from an unwatched period as late, whichever member delivers it', async () => {
   const [one, two] = await twoMembers();
   const { pushes, next, follow } = await keeping(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
@@ -134,7 +134,7 @@ test('what happened while nobody watched is late, whichever member tells it', as
   expect(pushes[0]?.lateSince).toBeLessThan(pushes[0]?.at ?? 0);
 });
 
-test('what etcd has compacted away is told as that, and what it came to is read', async () => {
+test('reports compacted revisions and reads the current values instead', async () => {
   const one = await startEtcd();
   const { lines, next } = await keeping(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
@@ -150,7 +150,7 @@ test('what etcd has compacted away is told as that, and what it came to is read'
   ]);
 });
 
-test('members come and go: a new address is watched from where the old one stopped', async () => {
+test("resumes from the last revision when a member's address changes", async () => {
   const [one, two] = await twoMembers();
   const { lines, next, follow } = await keeping(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
@@ -167,7 +167,7 @@ test('members come and go: a new address is watched from where the old one stopp
   expect(lines()).toHaveLength(2);
 });
 
-test('an etcd that is not there at first is watched when it is', async () => {
+test('starts watching an initially unreachable etcd once it is reachable', async () => {
   const one = await startEtcd();
   const { next, follow } = await keeping(etcd(await closedPort(), 1));
   follow(etcd(one.port, 1));
@@ -176,7 +176,7 @@ test('an etcd that is not there at first is watched when it is', async () => {
   await next(/patroni2 holds/);
 }, 15_000);
 
-test('an etcd that was made anew of the same members is watched from its own beginning', async () => {
+test('watches a recreated etcd cluster with the same members from its own revision', async () => {
   const one = await startEtcd();
   const { lines, next } = await keeping(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
@@ -191,7 +191,7 @@ test('an etcd that was made anew of the same members is watched from its own beg
   expect(lines()).toHaveLength(3);
 });
 
-test('another etcd beside the one that holds the keys is left alone', async () => {
+test('stops watching an unrelated etcd cluster that does not hold the keys', async () => {
   const [one, other] = [
     await startEtcd(),
     await startEtcd({ at: '/x/', store: storeOf('/x/', { revision: 7, cluster: '2' }) }),

@@ -12,7 +12,7 @@ import { closedPort, startServer } from '../../fake-server.ts';
 /** AuthenticationOk and ReadyForQuery. */
 const welcome = Buffer.from([82, 0, 0, 0, 8, 0, 0, 0, 0, 90, 0, 0, 0, 5, 73]);
 
-/** As Postgres with `ssl_ca_file`: a certificate may be left out, but not be of somebody else. */
+/** Starts a TLS server that, like Postgres with `ssl_ca_file`, accepts no client certificate but rejects an untrusted one. */
 async function startSecured(files: Readonly<Record<string, string>>): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'paws-secured-'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
@@ -24,14 +24,14 @@ async function startSecured(files: Readonly<Record<string, string>>): Promise<nu
     server.kill();
     rmSync(folder, { recursive: true });
   });
-  await once(server.stdout, 'data'); // ACCEPT
+  await once(server.stdout, 'data'); // openssl prints ACCEPT when it is listening
   server.stdout.on('data', (chunk: Buffer) => {
     if (chunk.includes('application_name')) server.stdin.write(welcome);
   });
   return port;
 }
 
-test('a certificate that Postgres does not take is left out, as it may be', async () => {
+test('reconnects without the client certificate if Postgres rejects it', async () => {
   const port = await startSecured(certificatesFor());
   const front = await startServer((socket) =>
     socket.once('data', () => {

@@ -11,7 +11,7 @@ import { fixture } from '../../fixture.ts';
 
 const read = (situation: string) => fixture<PostgresRow>('postgres', situation);
 
-test('a primary tells of its streams and how far behind each is', () => {
+test('parses the replication streams of a primary and their lag', () => {
   const { value } = parsePostgres(read('primary'));
   expect(value).toMatchObject({ inRecovery: false, readOnly: false, version: '15.18', maxConnections: 50, tps: null });
   expect(value.synchronousStandbyNames).toMatch(/patroni\d/);
@@ -32,7 +32,7 @@ test('a standby is in recovery and read-only', () => {
   expect(value).toMatchObject({ inRecovery: true, readOnly: true, replication: [] });
 });
 
-test('lag that nobody may see is null, and never below zero', () => {
+test('lag is null if the role may not see it, and is never negative', () => {
   const replication = [
     { name: 'a', address: null, state: null, syncState: null, sentLagBytes: null, replayLagBytes: null },
     { name: 'b', address: '10.0.0.2', state: 'streaming', syncState: 'async', sentLagBytes: -8, replayLagBytes: 4096 },
@@ -43,7 +43,7 @@ test('lag that nobody may see is null, and never below zero', () => {
   ]);
 });
 
-test.each([undefined, {}, { in_recovery: 'f' }])('%j is not our row', (row) => {
+test.each([undefined, {}, { in_recovery: 'f' }])('rejects %j as a status row', (row) => {
   expect(() => parsePostgres(row, 'Postgres of patroni1')).toThrow(/^Postgres of patroni1 answered something/);
 });
 
@@ -53,11 +53,11 @@ const counters = (transactions: number, sessionMs: number | null = null, connect
   connections,
 });
 
-test('the first count gives no rate', () => {
+test('the first sample gives no rate', () => {
   expect(transactionRate(notCounted, counters(5000), 0).perSecond).toBeNull();
 });
 
-test('an idle database shows 0, though Postgres counts our own queries late and in lumps', () => {
+test('an idle database shows 0, although Postgres counts the polling queries late and in batches', () => {
   let counted = transactionRate(notCounted, counters(5000), 0);
   const rates = [5000, 5002, 5002, 5002, 5005, 5006].map((transactions, index) => {
     counted = transactionRate(counted, counters(transactions), (index + 1) * 1000);
@@ -66,31 +66,31 @@ test('an idle database shows 0, though Postgres counts our own queries late and 
   expect(rates).toEqual([0, 0, 0, 0, 0, 0]);
 });
 
-test('the rate is per second of the time between, to the hundredth', () => {
+test('computes the rate per second over the elapsed time, to two decimals', () => {
   const counted = transactionRate(notCounted, counters(1000), 0);
   expect(transactionRate(counted, counters(1302), 1500).perSecond).toBe(200);
   expect(transactionRate(counted, counters(1102), 3000).perSecond).toBe(33.33);
 });
 
-test('asked again too soon for the statistics to have moved, the rate stays as it was, null at first', () => {
+test('keeps the previous rate (initially null) if polled again before the statistics can have changed', () => {
   const first = transactionRate(notCounted, counters(1000), 0);
   const soon = transactionRate(first, counters(1000), 250);
   expect(soon.perSecond).toBeNull();
-  // Three queries of ours among 103, over the whole second.
+  // Three of the 103 transactions in this second are paws-top's own queries.
   const second = transactionRate(soon, counters(1103), 1000);
   expect(second.perSecond).toBe(100);
   expect(transactionRate(second, counters(1103), 1300).perSecond).toBe(100);
 });
 
-test('after a reset of the statistics there is no rate once, then there is', () => {
+test('after a statistics reset, the rate is null for one sample', () => {
   const counted = transactionRate(notCounted, counters(1000), 0);
   const reset = transactionRate(counted, counters(3), 1000);
   expect(reset.perSecond).toBeNull();
   expect(transactionRate(reset, counters(15), 2000).perSecond).toBe(10);
 });
 
-test('what a session has kept to itself for long is no rate of now', () => {
-  // A standby of PostgreSQL 15 where somebody asks 20 times a second who is primary, promoted in the end.
+test('ignores a delayed statistics flush when computing the rate', () => {
+  // Samples from a PostgreSQL 15 standby that a client checks for the primary role 20 times a second, then is promoted.
   const seen = [
     [0, 38, 3_137],
     [1_000, 48, 4_139],
@@ -105,20 +105,20 @@ test('what a session has kept to itself for long is no rate of now', () => {
   expect(rates).toEqual([null, 8, 8, 10]);
 });
 
-test('a busy database is busy, however many sessions it has', () => {
+test('does not mistake a busy database with many sessions for a delayed flush', () => {
   const counted = transactionRate(notCounted, counters(0, 0, 20), 0);
   expect(transactionRate(counted, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
-  // Half of them have ended and handed in their last second.
+  // Half of the sessions have ended and flushed their last second.
   expect(transactionRate(counted, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
 });
 
-/** Answers the start of a session with an error, as the server itself does. */
+/** Starts a server that rejects the startup message with an error, as Postgres does. */
 const refuse = async (code: string, text: string) => {
   const fields = Buffer.from(`SFATAL\0VFATAL\0C${code}\0M${text}\0\0`);
   const length = Buffer.alloc(4);
   length.writeInt32BE(fields.length + 4);
   return startServer((socket) => {
-    // First it is asked for TLS.
+    // The client first requests TLS.
     socket.once('data', () => {
       socket.write('N');
       socket.once('data', () => socket.end(Buffer.concat([Buffer.from('E'), length, fields])));
@@ -132,7 +132,7 @@ test.each([
   ['57P03', 'the database system is starting up', 'rejected'],
   ['53300', 'sorry, too many clients already', 'rejected'],
   ['3D000', 'database "nothing" does not exist', 'rejected'],
-] as const)('SQLSTATE %s, %s, is %s', async (code, text, kind) => {
+] as const)('classifies SQLSTATE %s (%s) as %s', async (code, text, kind) => {
   const server = await refuse(code, text);
   const probe = openPostgresProbe(accessTo(server.port, 'patroni'), 1000);
   await expect(probe.ask()).rejects.toMatchObject({ kind, message: expect.stringContaining(text) });

@@ -14,7 +14,7 @@ type Answer = { readonly status: number; readonly body: Record<string, unknown> 
 type Answers = { readonly own: Answer; readonly cluster: Answer; readonly history: Answer };
 const read = (situation: string) => fixture<Answers>('patroni', situation);
 
-test('a leader is a primary that serves streams, the sync standby among them', () => {
+test("parses a leader as a primary with replication streams, including the sync standby's", () => {
   const claim = parsePatroni(read('healthy-leader').own.body);
   expect(claim).toMatchObject({ scope: 'paws', version: '4.0.7', role: 'primary', state: 'running', timeline: 1 });
   expect(claim.streams.map((stream) => stream.syncState).sort()).toEqual(['async', 'sync']);
@@ -30,13 +30,13 @@ test('a leader is a primary that serves streams, the sync standby among them', (
   });
 });
 
-test('a replica streams, and only the sync standby is one', () => {
+test('parses a replica as streaming, and flags only the sync standby as synchronous', () => {
   const replica = parsePatroni(read('healthy-replica').own.body);
   expect(replica).toMatchObject({ role: 'replica', replicationState: 'streaming', syncStandby: false, streams: [] });
   expect(parsePatroni(read('sync-standby').own.body)).toMatchObject({ role: 'replica', syncStandby: true });
 });
 
-test('the cluster as a member sees it has one leader, and lag where there is one to have', () => {
+test('the cluster view has one leader and reports lag only for replicas', () => {
   const cluster = parseCluster(read('healthy-leader').cluster.body);
   const roles = cluster?.members.map((member) => member.role).sort();
   expect(roles).toEqual(['leader', 'replica', 'sync_standby']);
@@ -45,13 +45,13 @@ test('the cluster as a member sees it has one leader, and lag where there is one
   expect(cluster).toMatchObject({ paused: false, scheduledSwitchover: null });
 });
 
-test('a starting member answers 503 with a body that counts', () => {
+test("parses the body of a starting member's 503 response", () => {
   const { own } = read('starting');
   expect(own.status).toBe(503);
   expect(parsePatroni(own.body).state).toBe('starting');
 });
 
-test('Patroni 3 says master, and is taken at its word', () => {
+test('accepts the role master from Patroni 3', () => {
   const { own, cluster, history } = read('after-source-3x-master');
   expect(parsePatroni(own.body)).toMatchObject({
     role: 'master',
@@ -77,7 +77,7 @@ test('Patroni 3 says master, and is taken at its word', () => {
   ]);
 });
 
-test('pause and a planned switchover are read', () => {
+test('parses maintenance mode and a scheduled switchover', () => {
   const { own, cluster } = read('after-docs-paused');
   expect(parsePatroni(own.body).paused).toBe(true);
   expect(parseCluster(cluster.body)).toMatchObject({
@@ -86,7 +86,7 @@ test('pause and a planned switchover are read', () => {
   });
 });
 
-test('without a leader the cluster is unlocked and a lag that is unknown is null', () => {
+test('without a leader, the cluster is unlocked and unknown lag is null', () => {
   const { own, cluster } = read('after-docs-no-leader');
   expect(parsePatroni(own.body)).toMatchObject({
     clusterUnlocked: true,
@@ -99,11 +99,11 @@ test('without a leader the cluster is unlocked and a lag that is unknown is null
   expect(members.some((member) => member.role === 'leader')).toBe(false);
 });
 
-test.each([null, [], 'ok', { state: 'running' }, { members: [] }])('%j is not Patroni', (body) => {
+test.each([null, [], 'ok', { state: 'running' }, { members: [] }])('rejects %j as a Patroni status', (body) => {
   expect(() => parsePatroni(body, 'patroni1')).toThrow(/^patroni1 answered something that cannot be read/);
 });
 
-/** A Patroni as it speaks: HTTP/1.0 without a length, each connection ended. `null` hangs. */
+/** Serves like Patroni: HTTP/1.0 without Content-Length, closing each connection. A `null` answer hangs. */
 async function serve(answers: (path: string) => Answer | null) {
   const asked: string[] = [];
   const server = await startServer((socket) => {
@@ -123,7 +123,7 @@ async function serve(answers: (path: string) => Answer | null) {
 const by = (answers: Answers) => (path: string) =>
   path === '/cluster' ? answers.cluster : path === '/history' ? answers.history : answers.own;
 
-test('history is asked at first and when the timeline has changed', async () => {
+test('fetches the history on the first poll and when the timeline changes', async () => {
   const before = read('healthy-leader');
   const own = { status: 200, body: { ...before.own.body, timeline: 2 } };
   let current = before;
@@ -146,7 +146,7 @@ test('history is asked at first and when the timeline has changed', async () => 
   probe.close();
 });
 
-test('settings that a cluster does not have yet are read as soon as it has them, and then left alone', async () => {
+test('requests missing settings on every poll until the cluster has them, then stops', async () => {
   const answers = read('healthy-leader');
   const set = { status: 200, body: { ttl: 20, synchronous_mode: true } } as unknown as Answer;
   let config: Answer = { status: 502, body: null } as unknown as Answer;
@@ -160,17 +160,17 @@ test('settings that a cluster does not have yet are read as soon as it has them,
   probe.close();
 });
 
-test('a member whose cluster view hangs, as without a DCS, still says what it is itself', async () => {
+test("returns the member's own status when /cluster hangs, as it does without a DCS", async () => {
   const answers = read('after-docs-no-leader');
   const { server } = await serve((path) => (path === '/cluster' ? null : by(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 400);
-  const claim = await probe.ask(); // which fails at its deadline
+  const claim = await probe.ask(); // would reject if the probe timed out
   expect(claim).toMatchObject({ name: 'patroni2', clusterUnlocked: true, cluster: null });
   probe.close();
   await expect.poll(server.open).toBe(0);
 });
 
-test('a member whose cluster and history both hang answers in time, is spared for a while, and holds no socket', async () => {
+test('when all optional requests hang, answers in time, backs off and leaves no socket open', async () => {
   const answers = read('healthy-replica');
   let hangs = true;
   const { server, asked } = await serve((path) => (hangs && path !== '/health' ? null : by(answers)(path)));
@@ -185,7 +185,7 @@ test('a member whose cluster and history both hang answers in time, is spared fo
   probe.close();
 });
 
-test('a history that hangs delays one answer, not each, and does not make it late', async () => {
+test('a hanging /history delays only one poll and does not time it out', async () => {
   const answers = read('healthy-leader');
   const { server, asked } = await serve((path) => (path === '/history' ? null : by(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1_500);
@@ -197,7 +197,7 @@ test('a history that hangs delays one answer, not each, and does not make it lat
   probe.close();
 });
 
-test('the cluster is asked for every third time, and when the member itself has changed', async () => {
+test("fetches /cluster on every third poll and when the member's status changes", async () => {
   const answers = read('healthy-replica');
   let own = answers.own;
   const { server, asked } = await serve((path) => by({ ...answers, own })(path));
@@ -211,7 +211,7 @@ test('the cluster is asked for every third time, and when the member itself has 
   probe.close();
 });
 
-test('an answer that is too large to be one is refused', async () => {
+test('rejects an oversized response', async () => {
   const own = { status: 200, body: { junk: 'x'.repeat(2 ** 21) } };
   const { server } = await serve(() => own);
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
@@ -219,7 +219,7 @@ test('an answer that is too large to be one is refused', async () => {
   probe.close();
 });
 
-test('a proxy that wants credentials is unauthorized, a page of HTML is garbage', async () => {
+test('reports HTTP 401 as unauthorized and an HTML page as garbage', async () => {
   const { server } = await serve(() => ({ status: 401, body: {} }));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
   await expect(probe.ask()).rejects.toMatchObject({ kind: 'unauthorized' });
@@ -233,7 +233,7 @@ test('a proxy that wants credentials is unauthorized, a page of HTML is garbage'
   other.close();
 });
 
-test('the settings are read with Patroni’s defaults, and a body that is none gives none', () => {
+test("fills in Patroni's defaults for missing settings, and returns null for a non-object body", () => {
   expect(parseSettings({ ttl: 20, synchronous_mode: true })).toEqual({
     synchronousMode: 'on',
     maximumLagBytes: 1_048_576,
@@ -261,13 +261,13 @@ test('the settings are read with Patroni’s defaults, and a body that is none g
 test.each([
   ['3.0.2', [10_000, 10_000, 10_000]],
   ['4.0.7', [20_000, 1_000, 9_000]],
-] as const)('Patroni %s makes of a ttl of 10 s what its version does', (version, timings) => {
+] as const)('computes the timings that Patroni %s uses for a ttl of 10 s', (version, timings) => {
   const settings = parseSettings({ ttl: 10, master_start_timeout: 60, synchronous_mode_strict: 'on' }, version);
   expect([settings?.ttlMs, settings?.loopWaitMs, settings?.retryTimeoutMs]).toEqual(timings);
   expect(settings).toMatchObject({ primaryStartTimeoutMs: 60_000, strict: true });
 });
 
-test('a member that does not say its name, as before 3.2.0, is called as the cluster calls it', () => {
+test("takes a member's name from the cluster view if it does not report one, as before 3.2.0", () => {
   const cluster = parseCluster({
     members: [
       { name: 'pg-0', role: 'leader', state: 'running', host: 'db1', port: 5432 },

@@ -23,7 +23,7 @@ async function watching(access: readonly Access[]) {
   return { ...heard, close };
 }
 
-test('each change is told once, by whichever member tells first', async () => {
+test('emits each change once, from the etcd member that reports it first', async () => {
   const [one, two] = [await startEtcd(), await startEtcd()];
   const { lines, next } = await watching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
   await expect.poll(() => one.streams() + two.streams()).toBe(2);
@@ -42,7 +42,7 @@ test('each change is told once, by whichever member tells first', async () => {
   ]);
 });
 
-test('a member that is down is not missed, and a watch that dies goes on where it stopped', async () => {
+test('tolerates an etcd member that is down, and resumes a broken watch where it stopped', async () => {
   const one = await startEtcd();
   const { next, lines } = await watching([...(await patroni()), etcd(await closedPort(), 1), etcd(one.port, 2)]);
   one.say('status', '{}', 104);
@@ -56,7 +56,7 @@ test('a member that is down is not missed, and a watch that dies goes on where i
   expect(lines()).toHaveLength(2);
 });
 
-test('the same member with the key again is an election, the same value without a gap is none', async () => {
+test('reacquiring the key counts as an election, but rewriting the same value does not', async () => {
   const one = await startEtcd();
   const { next, lines } = await watching([...(await patroni()), etcd(one.port, 1)]);
   one.say('leader', 'patroni1', 101);
@@ -66,21 +66,21 @@ test('the same member with the key again is an election, the same value without 
   expect(lines().map((line) => line.split(' ', 1)[0])).toEqual(['detected', 'elected']);
 });
 
-test('the key is found in another namespace, behind thousands of others', async () => {
+test('finds the key in a non-default namespace among thousands of other keys', async () => {
   const one = await startEtcd({ at: '/ours/paws/', store: storeOf('/ours/paws/', { others: 3_000 }) });
   const { next } = await watching([...(await patroni()), etcd(one.port, 1)]);
   one.say('leader', 'patroni2', 101);
   expect(await next(/elected/)).toMatchObject({ leader: 'patroni2', system: 'patroni' });
 });
 
-test('where nothing can be watched, that is said', async () => {
+test('emits a note if the key cannot be watched', async () => {
   const { lines } = await watching([...(await patroni()), etcd(await closedPort(), 1)]);
   expect(lines()).toEqual([
     expect.stringMatching(/^note paws-top Patroni's leader key is not watched: .*ECONNREFUSED/),
   ]);
 });
 
-test('after close nothing is told and nothing stays open', async () => {
+test('emits nothing and leaves no stream open after close', async () => {
   const one = await startEtcd();
   const { close, signals } = await watching([...(await patroni()), etcd(one.port, 1)]);
   expect(one.streams()).toBe(1);
@@ -90,7 +90,7 @@ test('after close nothing is told and nothing stays open', async () => {
   expect(signals).toEqual([]);
 });
 
-test('what is left of the lease is told in ms, and null when nobody tells', async () => {
+test('returns the remaining lease time in ms, or null if no etcd member answers', async () => {
   const one = await startEtcd();
   expect(await leaseLeft([...(await patroni()), etcd(one.port, 1), etcd(await closedPort(), 2)])).toBe(13_000);
   const startedAt = performance.now();

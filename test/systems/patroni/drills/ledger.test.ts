@@ -16,12 +16,12 @@ const isWrite = (sql: string) => sql.includes('lo_from_bytea');
 const written = { row: { writable: 't', written: 't' } } as const;
 const primary = { row: { writable: 't' } } as const;
 const standby = { row: { writable: 'f' } } as const;
-/** A primary that does this with an insert. */
+/** Starts a fake primary that responds to every write in this way. */
 const inserting = (told: Told | 'hangs') => startPostgres((sql) => (isWrite(sql) ? told : primary));
 
 const first = (ledger: Ledger) => ledger.attempts()[0];
 
-test('an insert that is answered is acknowledged', async () => {
+test('a write that succeeds is acknowledged', async () => {
   const statements: string[] = [];
   const server = await startPostgres((sql) => {
     statements.push(sql);
@@ -38,12 +38,12 @@ test.each([
     { severity: 'WARNING', code: '01000', text: 'canceling wait for synchronous replication due to user request' },
   ],
   ['any warning', { severity: 'ADVERTENCIA', code: '01000', text: 'algo' }],
-] as const)('%s makes an answered insert indeterminate', async (_, notice) => {
+] as const)('%s makes a successful write indeterminate', async (_, notice) => {
   const ledger = await ledgerOf(await inserting({ ...written, notice }));
   await expect.poll(() => first(ledger)).toMatchObject({ outcome: 'indeterminate', why: notice.text });
 });
 
-test('what is only told does not', async () => {
+test('an informational notice does not make a write indeterminate', async () => {
   const ledger = await ledgerOf(
     await inserting({ ...written, notice: { severity: 'LOG', code: '00000', text: 'duration: 1 ms' } }),
   );
@@ -65,7 +65,7 @@ test.each<[string, Told | 'hangs']>([
   ['ends without a word', { ends: true }],
   ['is shut down', { error: { severity: 'FATAL', code: '57P01', text: 'terminating connection' }, ends: true }],
   ['hangs', 'hangs'],
-])('a server that %s in the middle of an insert is indeterminate', async (_, told) => {
+])('a write is indeterminate if the server %s while handling it', async (_, told) => {
   const ledger = await ledgerOf(await inserting(told));
   await expect.poll(() => first(ledger)?.outcome).toBe('indeterminate');
   expect(ledger.counts()).toMatchObject({ acked: 0, failed: 0 });
@@ -74,7 +74,7 @@ test.each<[string, Told | 'hangs']>([
 test.each([
   ['57P03', 'the database system is starting up'],
   ['53300', 'sorry, too many clients already'],
-])('a primary that refuses the connection with %s has had nothing sent to it', async (code, text) => {
+])('a write fails as not sent if the primary refuses the connection with %s', async (code, text) => {
   let refuses = false;
   const server = await startPostgres(
     (sql) => (isWrite(sql) ? written : primary),
@@ -87,7 +87,7 @@ test.each([
   await expect.poll(() => ledger.attempts().at(-1)).toMatchObject({ outcome: 'failed', why: `not sent: ${text}` });
 });
 
-test('a primary that takes the connection and hangs, as a paused one does, has had nothing sent to it', async () => {
+test('a write fails as not sent if the primary accepts the connection and hangs, as a paused one does', async () => {
   const frozen = await startServer(() => undefined);
   const ledger = await ledgerOf(frozen, 10);
   ledger.insist('patroni1');
@@ -96,12 +96,12 @@ test('a primary that takes the connection and hangs, as a paused one does, has h
     .toMatchObject({ outcome: 'failed', viaOld: true, why: expect.stringMatching(/^not sent/) });
 });
 
-test('a standby is asked on one connection, and written to once it is promoted', async () => {
+test('polls a standby over one connection and writes to it once it is promoted', async () => {
   let promoted = false;
   const server = await startPostgres((sql) => (isWrite(sql) ? written : promoted ? primary : standby));
   const ledger = await ledgerOf(server, 2);
   await expect.poll(server.open).toBe(1);
   promoted = true;
   await expect.poll(() => ledger.counts().acked).toBe(2);
-  expect(server.connects()).toBeLessThanOrEqual(2); // the second is the one kept for a patient client
+  expect(server.connects()).toBeLessThanOrEqual(2); // the second connection is reserved for a client with a long timeout
 });

@@ -3,7 +3,7 @@ import { redisSwitchoverUndo, settleRedis } from '../../../../source/systems/red
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
-test('the undo holds the priorities as they are', async () => {
+test('the undo step records the current replica priorities', async () => {
   const { access, node } = await startSentinels();
   node('redis2').priority = 7;
   expect(await redisSwitchoverUndo(access)).toEqual({
@@ -17,7 +17,7 @@ test('the undo holds the priorities as they are', async () => {
   });
 });
 
-test('what was cut short is put right, once', async () => {
+test('undoes an interrupted switchover, and is idempotent', async () => {
   const { access, node } = await startSentinels();
   const undo = await redisSwitchoverUndo(access);
   node('redis3').priority = 1;
@@ -27,7 +27,7 @@ test('what was cut short is put right, once', async () => {
   expect(await settleRedis(undo, access)).toBeNull();
 });
 
-test('a Redis that no Sentinel watches stays the master that it is', async () => {
+test('leaves a master alone if no Sentinel monitors it', async () => {
   const { access, node } = await startSentinels({ alone: true });
   const undo = await redisSwitchoverUndo(access);
   node('redis2').role = 'master';
@@ -35,7 +35,7 @@ test('a Redis that no Sentinel watches stays the master that it is', async () =>
   expect(node('redis-queue4').role).toBe('master');
 });
 
-test('writes that wait at a second master wait until it follows', async () => {
+test('unpauses writes on a second master only after it has become a replica', async () => {
   const { access, node, log } = await startSentinels();
   const undo = await redisSwitchoverUndo(access);
   Object.assign(node('redis2'), { role: 'master', paused: true });
@@ -43,7 +43,7 @@ test('writes that wait at a second master wait until it follows', async () => {
   expect(log.indexOf('redis2 client unpause')).toBeGreaterThan(log.indexOf('redis2 replicaof 10.0.0.1 6379'));
 });
 
-test('a member that does not answer is told, after the others were put right', async () => {
+test('throws for an unreachable member only after restoring the others', async () => {
   const { access, node } = await startSentinels();
   const undo = await redisSwitchoverUndo(access);
   node('redis3').priority = 1;
@@ -53,7 +53,7 @@ test('a member that does not answer is told, after the others were put right', a
   expect(node('redis3').priority).toBe(100);
 });
 
-test('a member that is gone is not missed', async () => {
+test('ignores a member that no longer exists', async () => {
   const { access, node } = await startSentinels();
   const undo = await redisSwitchoverUndo(access);
   node('redis3').priority = 1;

@@ -3,7 +3,7 @@ import { redisSwitchoverUndo, settleRedis } from '../../../../source/systems/red
 import { switchOverRedis } from '../../../../source/systems/redis/actions/switchover.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 
-test('writes wait from before the failover until the old master follows, and priorities are as before', async () => {
+test('pauses writes from before the failover until the old master is a replica, then restores the priorities', async () => {
   const { access, log, node } = await startSentinels();
   const steps: string[] = [];
   const before = Date.now();
@@ -36,7 +36,7 @@ test('writes wait from before the failover until the old master follows, and pri
   ]);
 });
 
-test('a candidate that is preferred anyway needs no change of priorities', async () => {
+test('does not change priorities if the candidate is already preferred', async () => {
   const { access, log, node } = await startSentinels();
   node('redis2').priority = 10;
   await switchOverRedis({ access, candidate: 'redis2' });
@@ -44,7 +44,7 @@ test('a candidate that is preferred anyway needs no change of priorities', async
   expect(log.filter((line) => line.includes('priority'))).toEqual([]);
 });
 
-test('what a Sentinel still tells of a priority that is no more is not relied on', async () => {
+test('does not rely on an outdated priority that a Sentinel reports', async () => {
   const { access, log, node } = await startSentinels();
   Object.assign(node('redis2'), { priority: 100, seenPriority: 1 });
   await switchOverRedis({ access, candidate: 'redis2' });
@@ -52,7 +52,7 @@ test('what a Sentinel still tells of a priority that is no more is not relied on
   expect(node('redis2')).toMatchObject({ role: 'master', priority: 100 });
 });
 
-test('its turn is awaited before writes wait; where it does not come, nothing happens but for priorities put back', async () => {
+test('awaits the before hook before pausing writes, and only restores the priorities if it throws', async () => {
   const { access, log, node } = await startSentinels();
   const before = async () => {
     expect(log.some((line) => line.includes('pause'))).toBe(false);
@@ -63,9 +63,9 @@ test('its turn is awaited before writes wait; where it does not come, nothing ha
   expect(node('redis3')).toMatchObject({ role: 'slave', priority: 100 });
 });
 
-test('aborted while it waits for a Sentinel, it puts priorities back', async () => {
+test('restores the priorities if aborted while waiting for a Sentinel', async () => {
   const { access, log, node } = await startSentinels();
-  Object.assign(node('redis3'), { seenPriority: 100 }); // it does not look again
+  Object.assign(node('redis3'), { seenPriority: 100 }); // the Sentinel never sees the new priority
   const stop = new AbortController();
   const onStep = () => stop.abort(new Error('enough'));
   await expect(switchOverRedis({ access, candidate: 'redis3', signal: stop.signal, onStep })).rejects.toThrow('enough');
@@ -73,13 +73,13 @@ test('aborted while it waits for a Sentinel, it puts priorities back', async () 
   expect(node('redis3').priority).toBe(100);
 });
 
-test('nobody named: the replica that has most', async () => {
+test('without a candidate, promotes the replica with the highest offset', async () => {
   const { access, node } = await startSentinels();
   node('redis3').offset = 600;
   expect((await switchOverRedis({ access, candidate: null })).text).toBe('redis3 is master instead of redis1');
 });
 
-test('a Sentinel that refuses: writes go on where they were, and priorities are put back', async () => {
+test('if the Sentinel refuses, writes resume on the old master and the priorities are restored', async () => {
   const { access, log, node } = await startSentinels({ failover: new Error('INPROG Failover already in progress') });
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toThrow(/said no: INPROG/);
   expect(node('redis1')).toMatchObject({ role: 'master', paused: false });
@@ -87,13 +87,13 @@ test('a Sentinel that refuses: writes go on where they were, and priorities are 
   expect(log.some((line) => line.includes('replicaof'))).toBe(false);
 });
 
-test('a Sentinel that fails over and does not get to say so is as good as any', async () => {
+test('succeeds if the Sentinel performs the failover but its reply is lost', async () => {
   const { access, node } = await startSentinels({ failover: 'lost' });
   await switchOverRedis({ access, candidate: 'redis2' });
   expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.2', paused: false });
 });
 
-test('a failover that goes on when nobody waits any more: writes wait until the old master follows', async () => {
+test('if the failover completes after the timeout, writes stay paused until the old master is a replica', async () => {
   const { access, node } = await startSentinels({ failover: 'late' });
   const undo = await redisSwitchoverUndo(access);
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject({ kind: 'timeout' });
@@ -103,7 +103,7 @@ test('a failover that goes on when nobody waits any more: writes wait until the 
   expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.2', paused: false });
 });
 
-test('a replica that does not catch up is not promoted, and writes go on', async () => {
+test('does not promote a replica that fails to catch up, and resumes writes', async () => {
   const { access, log, node } = await startSentinels();
   node('redis1').offset = 9_000;
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject({
@@ -115,7 +115,7 @@ test('a replica that does not catch up is not promoted, and writes go on', async
   expect(log).not.toContain('sentinel1 failover');
 });
 
-test('with two masters nothing is begun', async () => {
+test('refuses to start if there are two masters', async () => {
   const { access, log, node } = await startSentinels();
   node('redis2').role = 'master';
   await expect(switchOverRedis({ access, candidate: 'redis3' })).rejects.toThrow(
@@ -124,7 +124,7 @@ test('with two masters nothing is begun', async () => {
   expect(log).toEqual([]);
 });
 
-test('a master that the Sentinels do not watch is no second one, and nothing is asked of it', async () => {
+test('ignores a master that the Sentinels do not monitor and sends it no commands', async () => {
   const { access, log, node } = await startSentinels({ alone: true });
   await switchOverRedis({ access, candidate: 'redis3' });
   expect([node('redis3').role, node('redis1').role, node('redis-queue4').role]).toEqual(['master', 'slave', 'master']);

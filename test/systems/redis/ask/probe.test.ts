@@ -21,7 +21,7 @@ test('a master lists its replicas and their offsets', () => {
   expect(claim.clients).toBeGreaterThan(0);
 });
 
-test('Valkey tells its own version, and the rest as Redis does', () => {
+test("parses Valkey's own version, and the other fields as for Redis", () => {
   expect(parseRedisInfo(read('valkey-replica'))).toMatchObject({
     version: 'Valkey 8.1.1',
     role: 'slave',
@@ -30,12 +30,12 @@ test('Valkey tells its own version, and the rest as Redis does', () => {
   });
 });
 
-test("KeyDB's active replica is a master that follows another", () => {
+test("parses KeyDB's active replica as a master that replicates from another", () => {
   const info = read('valkey-replica').replace('role:slave', 'role:active-replica');
   expect(parseRedisInfo(info)).toMatchObject({ role: 'master', active: true, link: 'up' });
 });
 
-test('a master that refuses every write says by what: memory that may not be evicted, or its disk', () => {
+test('reports whether a master refuses writes because of memory (noeviction) or its disk', () => {
   const info = read('master').replace(/^used_memory:.*$/m, 'used_memory:70000000');
   expect(read('master')).toMatch(/^maxmemory_policy:noeviction\r?$/m);
   expect(parseRedisInfo(read('master')).full).toBeUndefined();
@@ -46,7 +46,7 @@ test('a master that refuses every write says by what: memory that may not be evi
   expect(parseRedisInfo(ill).full).toBe('disk');
 });
 
-test('a master whose last snapshot failed, or whose replicas are too few, is asked whether it refuses writes', async () => {
+test('checks whether a master refuses writes if its last snapshot failed or it has too few replicas', async () => {
   const notInCluster = new Error('ERR This instance has cluster support disabled');
   const misconf = new Error('MISCONF Redis is configured to save RDB snapshots, but it is unable to persist to disk.');
   const failed = read('master').replace('rdb_last_bgsave_status:ok', 'rdb_last_bgsave_status:err');
@@ -82,7 +82,7 @@ test('a replica names its master, and its link is up', () => {
   expect(claim.offset).toBeGreaterThan(0);
 });
 
-test('a replica without its master has its own offset, and no limit of memory is null', () => {
+test('a disconnected replica keeps its own offset, and an unset memory limit is null', () => {
   const claim = parseRedisInfo(read('link-down'));
   expect(claim).toMatchObject({
     link: 'down',
@@ -93,20 +93,20 @@ test('a replica without its master has its own offset, and no limit of memory is
   });
 });
 
-test('a Redis that loads its data says so', () => {
+test('reports that Redis is loading its data', () => {
   expect(parseRedisInfo(read('after-source-loading')).loading).toBe(true);
 });
 
-test('keys of all databases are added up', () => {
+test('sums the keys of all databases', () => {
   const info = 'role:master\r\ndb0:keys=12,expires=3,avg_ttl=0\r\ndb7:keys=30,expires=0,avg_ttl=0,subexpiry=0\r\n';
   expect(parseRedisInfo(info).keys).toBe(42);
 });
 
-test('INFO without a role is garbage', () => {
+test('rejects INFO output without a role as garbage', () => {
   expect(() => parseRedisInfo('redis_version:8.0.2\r\n', 'redis1')).toThrow(/^redis1 answered something/);
 });
 
-test('one write is one answer, over one connection that is kept', async () => {
+test('each poll is a single socket write over a persistent connection', async () => {
   const server = await startRedis(([name]) => (name === 'info' ? read('master') : 'OK'));
   const probe = openRedisProbe(accessTo(server.port), 1000);
   await probe.ask();
@@ -131,7 +131,7 @@ test.each([
   probe.close();
 });
 
-test('a password is sent before anything else, a wrong one is unauthorized', async () => {
+test('sends the password first, and reports a wrong one as unauthorized', async () => {
   const commands: string[][] = [];
   const server = await startRedis((command) => {
     commands.push([...command]);
@@ -144,7 +144,7 @@ test('a password is sent before anything else, a wrong one is unauthorized', asy
   probe.close();
 });
 
-test('a password that Redis does not want is no problem, and nothing is written to the console', async () => {
+test('ignores a password that Redis does not require, without writing to the console', async () => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
   const server = await startRedis(([name]) => {
     if (name === 'info') return read('master');
@@ -160,7 +160,7 @@ test('a password that Redis does not want is no problem, and nothing is written 
   probe.close();
 });
 
-test('Redis 6, which takes one section only, is asked for all', async () => {
+test('falls back to plain INFO for Redis 6, which accepts only one section', async () => {
   const asked: number[] = [];
   const server = await startRedis((command) => {
     if (command[0] !== 'info') return 'OK';
@@ -174,7 +174,7 @@ test('Redis 6, which takes one section only, is asked for all', async () => {
   probe.close();
 });
 
-test('a server that went away between two asks is asked over a new connection', async () => {
+test('reconnects if the server closed the connection between two polls', async () => {
   const server = await startRedis(([name]) => (name === 'info' ? read('master') : 'OK'));
   const probe = openRedisProbe(accessTo(server.port), 1000);
   await probe.ask();

@@ -10,7 +10,7 @@ import { ensureCondaPackage, freePort } from '../../../helpers/programs.ts';
 import { eventually } from '../../../helpers/stack.ts';
 import { accessTo } from '../../fake-server.ts';
 
-test('a Valkey Cluster node without slots is seen as a cluster that refuses writes', async () => {
+test('a Valkey Cluster node without slots is reported as a cluster that refuses writes', async () => {
   const bin = await ensureCondaPackage('valkey-server=9');
   const [port, busPort] = [await freePort(), await freePort()];
   const cwd = mkdtempSync(join(tmpdir(), 'paws-top-valkey-'));
@@ -29,7 +29,7 @@ test('a Valkey Cluster node without slots is seen as a cluster that refuses writ
   });
 });
 
-test("the primary's password is found in a file that Valkey rewrote, and masked where Valkey quotes it", async () => {
+test("finds the primary's password in a config file that Valkey rewrote, and redacts it in Valkey's error output", async () => {
   const bin = await ensureCondaPackage('valkey-server=9');
   const [port, primaryPort] = [await freePort(), await freePort()];
   const cwd = mkdtempSync(join(tmpdir(), 'paws-top-valkey-'));

@@ -8,7 +8,7 @@ import { accessTo, closedPort, type FakeServer, startServer } from '../../fake-s
 const master: Reply = ['master', 100, []];
 const slave: Reply = ['slave', '10.0.0.1', 6379, 'connected', 100];
 
-/** A Redis with one set, as far as a ledger asks it. */
+/** A fake Redis with one set, which supports only the commands that a ledger sends. */
 function redisWith({ role = () => master, sadd }: { role?: () => Reply; sadd?: (id: string) => Reply | null } = {}) {
   const kept = new Set<string>();
   const commands: string[][] = [];
@@ -34,7 +34,7 @@ async function ledgerOf(port: number, deadlineMs = 300, most = 3): Promise<Ledge
   return ledger;
 }
 
-/** Writes until so many have ended, which are all that it keeps. */
+/** Writes until `count` attempts have finished. `count` must be the ledger's maximum. */
 async function writeAll(ledger: Ledger, count: number): Promise<void> {
   ledger.start();
   const ended = () => ledger.attempts().filter(({ outcome }) => outcome !== null).length;
@@ -44,7 +44,7 @@ async function writeAll(ledger: Ledger, count: number): Promise<void> {
 
 const outcomes = (ledger: Ledger) => ledger.attempts().map(({ outcome }) => outcome);
 
-test('what a master keeps is acknowledged, read back and cleaned up', async () => {
+test('writes that a master stores are acknowledged, read back and cleaned up', async () => {
   const redis = redisWith();
   const ledger = await ledgerOf((await redis.start()).port);
   await ledger.open();
@@ -56,7 +56,7 @@ test('what a master keeps is acknowledged, read back and cleaned up', async () =
   expect(redis.kept.size).toBe(0);
 });
 
-test('acknowledgements that are forged are lost, id by id', async () => {
+test('reports each acknowledged write that was not stored as lost', async () => {
   const redis = redisWith({ sadd: (id) => (['r1-2', 'r1-3'].includes(id) ? 1 : null) });
   const ledger = await ledgerOf((await redis.start()).port, 300, 5);
   await ledger.open();
@@ -88,7 +88,7 @@ test.each([
   expect(ledger.attempts()[0]?.why).toBe(message);
 });
 
-/** Answers ROLE, then does as told with what was written. */
+/** Starts a server that answers ROLE as a master and calls `then` when it receives a write. */
 const afterRole = (then: (socket: Parameters<Parameters<typeof startServer>[0]>[0]) => void): Promise<FakeServer> =>
   startServer((socket) => {
     socket.on('data', (chunk) => {
@@ -98,7 +98,7 @@ const afterRole = (then: (socket: Parameters<Parameters<typeof startServer>[0]>[
     });
   });
 
-test('a master that hangs with a write is indeterminate, and its connection dropped', async () => {
+test('a write that hangs is indeterminate, and its connection is closed', async () => {
   const server = await afterRole(() => undefined);
   const ledger = await ledgerOf(server.port, 200, 1);
   ledger.start();
@@ -108,7 +108,7 @@ test('a master that hangs with a write is indeterminate, and its connection drop
   await expect.poll(server.open).toBe(0);
 });
 
-test('a connection that ends in the middle of a write is indeterminate, and nothing is sent again', async () => {
+test('a write whose connection closes midway is indeterminate and is not sent again', async () => {
   let received = 0;
   const server = await afterRole((socket) => {
     received += 1;
@@ -121,7 +121,7 @@ test('a connection that ends in the middle of a write is indeterminate, and noth
   expect(received).toBe(1);
 });
 
-test('a master that can no longer be connected to fails for sure', async () => {
+test('a write fails as not sent if the master refuses the connection', async () => {
   const redis = redisWith();
   const server = await redis.start();
   const ledger = await ledgerOf(server.port, 300, 100);
@@ -132,7 +132,7 @@ test('a master that can no longer be connected to fails for sure', async () => {
   expect(ledger.attempts().at(-1)?.outcome).toBe('failed');
 });
 
-test('a replica is asked and never written to, until it is a master', async () => {
+test('polls a replica but does not write to it until it becomes a master', async () => {
   let role: Reply = slave;
   const redis = redisWith({ role: () => role });
   const ledger = await ledgerOf((await redis.start()).port);
@@ -144,14 +144,14 @@ test('a replica is asked and never written to, until it is a master', async () =
   await expect.poll(() => ledger.counts().acked).toBe(3);
 });
 
-test('of two masters both are cleaned, whichever comes first', async () => {
+test('cleans up both masters if there are two', async () => {
   const [old, promoted] = [redisWith(), redisWith()];
   for (const { kept } of [old, promoted]) kept.add('r1-1');
   await cleanLedger('redis', 'r1', [accessTo((await old.start()).port), accessTo((await promoted.start()).port)]);
   expect([old.kept.size, promoted.kept.size]).toEqual([0, 0]);
 });
 
-test('what a replica keeps that is being promoted is cleaned once it is a master', async () => {
+test('cleans up a replica that is being promoted once it is a master', async () => {
   let asked = 0;
   const old = redisWith();
   const next = redisWith({ role: () => (++asked > 2 ? master : slave) });
@@ -160,7 +160,7 @@ test('what a replica keeps that is being promoted is cleaned once it is a master
   expect(next.kept.size).toBe(0);
 });
 
-test('while a replica follows nobody, cleaning is not over', async () => {
+test('cleanup fails while a replica is not connected to its master', async () => {
   const astray: Reply = ['slave', '10.0.0.1', 6379, 'connecting', -1];
   const ways = [redisWith(), redisWith({ role: () => astray })].map(async ({ start }) =>
     accessTo((await start()).port),
@@ -168,12 +168,12 @@ test('while a replica follows nobody, cleaning is not over', async () => {
   await expect(cleanLedger('redis', 'r1', await Promise.all(ways))).rejects.toThrow(/does not follow its master yet/);
 });
 
-test('where nobody listens, opening and cleaning say so', async () => {
+test('opening and cleaning up fail with connection refused on a closed port', async () => {
   const port = await closedPort();
   await expect((await ledgerOf(port)).open()).rejects.toMatchObject({ kind: 'refused' });
   await expect(cleanLedger('redis', 'r1', [accessTo(port)])).rejects.toMatchObject({ kind: 'refused' });
 });
 
-test.each(['', 'a b', 'x"; drop schema public', 'a'.repeat(49)])('a run called %j is refused', async (run) => {
+test.each(['', 'a b', 'x"; drop schema public', 'a'.repeat(49)])('rejects the run name %j', async (run) => {
   await expect(cleanLedger('redis', run, [accessTo(1)])).rejects.toThrow(/^not a run's name/);
 });

@@ -6,7 +6,7 @@ import { healthySnapshot } from '../../../helpers/snapshots.ts';
 
 const reset = sentinelActions.find(({ id }) => id === 'sentinel.reset');
 
-test('each Sentinel is reset, and awaited until it sees the master again', async () => {
+test('resets each Sentinel and waits until it sees the master again', async () => {
   const { access, log } = await startSentinels();
   const given = fakeMeans(healthySnapshot(), { access }).running([cluster('sentinel')]);
   expect(await reset?.run(given)).toBe('sentinel1 found paws-redis-master anew');
@@ -14,7 +14,7 @@ test('each Sentinel is reset, and awaited until it sees the master again', async
   expect(log).toEqual(['sentinel1 reset']);
 });
 
-test('stopped, it says who was not reset', async () => {
+test('an aborted reset lists the Sentinels that were not reset', async () => {
   const { access, log } = await startSentinels();
   const signal = AbortSignal.abort();
   const given = fakeMeans(healthySnapshot(), { access }).running([cluster('sentinel')], { signal });

@@ -39,8 +39,8 @@ function settled() {
   };
 }
 
-describe('several that say the same', () => {
-  test('a new master is told once, and answers who is master', () => {
+describe('identical messages from several Sentinels', () => {
+  test('a new master is reported once, with a fact that names it', () => {
     const { reader, switched } = settled();
     const [event] = reader.read('sentinel2', '+switch-master', `paws ${address('redis1')} ${address('redis2')}`);
     expect(event).toMatchObject({
@@ -55,14 +55,14 @@ describe('several that say the same', () => {
     expect(switched(3, 'redis1', 'redis2')).toEqual([]);
   });
 
-  test('the next failover, and the one back, are told again', () => {
+  test('a later failover and a failback are each reported', () => {
     const { switched } = settled();
     expect(switched(1, 'redis1', 'redis2')).toHaveLength(1);
     expect(switched(1, 'redis2', 'redis1')).toEqual(['redis1 is master (was redis2)']);
     expect(switched(2, 'redis1', 'redis2')).toHaveLength(1);
   });
 
-  test('an opinion is told with the first who has it and the last who gives it up', () => {
+  test('a down flag is reported when the first Sentinel sets it and when the last one clears it', () => {
     const { flag } = settled();
     expect(flag(2, '+', 'sdown')).toEqual(['+s_down redis1 · sentinel2']);
     expect(flag(1, '+', 'sdown')).toEqual([]);
@@ -71,7 +71,7 @@ describe('several that say the same', () => {
     expect(flag(2, '-', 'sdown')).toEqual(['−s_down redis1 · sentinel2']);
   });
 
-  test('who is master anew is held to be down by nobody', () => {
+  test('a promotion clears the down flags of the new master', () => {
     const { flag, switched } = settled();
     flag(1, '+', 'sdown');
     switched(1, 'redis1', 'redis2');
@@ -80,8 +80,8 @@ describe('several that say the same', () => {
   });
 });
 
-describe('one that says otherwise', () => {
-  test('is told as that, and its coming round too', () => {
+describe('a Sentinel that disagrees', () => {
+  test('is reported when it disagrees and when it agrees again', () => {
     const { switched } = settled();
     switched(1, 'redis1', 'redis2');
     switched(2, 'redis1', 'redis2');
@@ -90,7 +90,7 @@ describe('one that says otherwise', () => {
   });
 });
 
-test('each of several masters under the same Sentinels has its own story', () => {
+test('several masters monitored by the same Sentinels are tracked separately', () => {
   const members = three('redis');
   const reader = sentinelReader(() => members);
   for (const by of ['sentinel1', 'sentinel2']) {
@@ -104,7 +104,7 @@ test('each of several masters under the same Sentinels has its own story', () =>
   ]);
 });
 
-describe('what is not of this stack', () => {
+describe('filtering messages that are irrelevant to this stack', () => {
   test.each([
     ['+switch-master', 'other 10.9.9.9 6379 10.9.9.8 6379'],
     ['+sdown', 'master other 10.9.9.9 6379'],
@@ -129,21 +129,21 @@ describe('what is not of this stack', () => {
   });
 });
 
-describe('one that was not listened to for a while', () => {
-  test('has missed nothing while another was listened to', () => {
+describe('resubscribing to a Sentinel after an interruption', () => {
+  test('reports that nothing was missed if another Sentinel stayed subscribed', () => {
     const { reader, lines, switched } = settled();
     switched(1, 'redis1', 'redis2');
     const events = reader.compare('sentinel3', [master('redis2', { configEpoch: 5 })], true);
     expect(lines(events)).toEqual(['sentinel3 is listened to again; nothing was missed']);
   });
 
-  test('nor when its view is what it was', () => {
+  test('reports that nothing was missed if its state is unchanged', () => {
     const { reader, lines } = settled();
     const events = reader.compare('sentinel3', [master('redis1')], false);
     expect(lines(events)).toEqual(['sentinel3 is listened to again; nothing was missed']);
   });
 
-  test('no longer holds down whom it did before, so that the next time is told too', () => {
+  test('clears its outdated s_down flag, so that the next s_down is reported too', () => {
     const { reader, lines, flag } = settled();
     flag(3, '+', 'sdown');
     reader.lost('sentinel3');
@@ -154,7 +154,7 @@ describe('one that was not listened to for a while', () => {
     expect(flag(2, '+', 'sdown')).toEqual(['+s_down redis1 · sentinel2']);
   });
 
-  test('alone, it says what nobody heard: another master, or a failover there and back', () => {
+  test('reports a missed master change or a possible failover and failback if no other Sentinel was subscribed', () => {
     const { reader, lines, switched } = settled();
     expect(lines(reader.compare('sentinel3', [master('redis1', { configEpoch: 6 })], false))).toEqual([
       'sentinel3 is listened to again; failovers may be missing: epoch 4 → 6',

@@ -3,7 +3,7 @@ import { failOverSentinel } from '../../../../source/systems/redis/sentinel/fail
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
-/** A Sentinel of these masters that notes what it is told to fail over. */
+/** Starts a fake Sentinel that monitors these masters and records the failover requests it receives. */
 async function sentinel(masters: readonly string[], answer: Reply = 'OK') {
   const asked: string[] = [];
   const { port } = await startRedis(([name, verb, master = '']) => {
@@ -15,7 +15,7 @@ async function sentinel(masters: readonly string[], answer: Reply = 'OK') {
   return { access: accessTo(port, 'sentinel'), asked };
 }
 
-test('the first Sentinel that answers is asked, for the master that it watches', async () => {
+test('the first reachable Sentinel is asked to fail over the master that it monitors', async () => {
   const [one, two] = [await sentinel(['paws']), await sentinel(['paws'])];
   const down = accessTo(await closedPort(), 'sentinel');
   expect(await failOverSentinel({ access: [down, one.access, two.access], masterName: null })).toBe(
@@ -24,7 +24,7 @@ test('the first Sentinel that answers is asked, for the master that it watches',
   expect([one.asked, two.asked]).toEqual([['paws'], []]);
 });
 
-test('a refusal is final, and in its own words', async () => {
+test("a refusal is reported with the Sentinel's message, and no other Sentinel is tried", async () => {
   const refusal = new Error('NOGOODSLAVE No suitable replica to promote');
   const [one, two] = [await sentinel(['paws'], refusal), await sentinel(['paws'])];
   await expect(failOverSentinel({ access: [one.access, two.access], masterName: 'paws' })).rejects.toThrow(
@@ -33,7 +33,7 @@ test('a refusal is final, and in its own words', async () => {
   expect(two.asked).toEqual([]);
 });
 
-test('of two masters one has to be named', async () => {
+test('the master name is required when a Sentinel monitors two masters', async () => {
   const { access, asked } = await sentinel(['paws', 'cats']);
   await expect(failOverSentinel({ access: [access], masterName: null })).rejects.toThrow(
     /watches 2 masters: paws, cats/,
@@ -43,7 +43,7 @@ test('of two masters one has to be named', async () => {
   expect(asked).toEqual(['cats']);
 });
 
-test('when none answers, why is told', async () => {
+test('the connection error is reported when no Sentinel answers', async () => {
   const access = [accessTo(await closedPort(), 'sentinel')];
   await expect(failOverSentinel({ access, masterName: null })).rejects.toMatchObject({ kind: 'refused' });
 });

@@ -11,7 +11,7 @@ const sentinel = (port: number, n: number): Access => ({
   member: { name: `sentinel${n}`, system: 'sentinel', container: `sentinel${n}`, aliases: [] },
 });
 
-/** A Sentinel that holds one of these to be master, in that epoch, and says to its listeners what it is told to. */
+/** Starts a fake Sentinel that reports the given master and epoch, and publishes messages to its subscribers on demand. */
 async function startSentinel(holds = { master: 1, epoch: 4 }) {
   const listeners = new Map<number, (reply: Reply) => void>();
   let view = holds;
@@ -31,7 +31,7 @@ async function startSentinel(holds = { master: 1, epoch: 4 }) {
   return {
     port: server.port,
     listeners: () => listeners.size,
-    /** How often it was asked for its view, which is once for each time that it is listened to. */
+    /** The number of state queries received, which is one per subscription. */
     asked: () => asked,
     holds(now: typeof holds): void {
       view = now;
@@ -60,7 +60,7 @@ async function keeping(...ways: readonly Access[]) {
   return { ...heard, follow };
 }
 
-test('three that tell of one failover make one event of each step', async () => {
+test('three Sentinels reporting the same failover produce one event per step', async () => {
   const sentinels = [await startSentinel(), await startSentinel(), await startSentinel()];
   const { signals, next } = await keeping(...sentinels.map(({ port }, index) => sentinel(port, index + 1)));
   await expect.poll(() => sentinels.map(({ asked }) => asked())).toEqual([1, 1, 1]);
@@ -77,7 +77,7 @@ test('three that tell of one failover make one event of each step', async () => 
   ]);
 });
 
-test('one that ends the connection is listened to again, and has missed nothing while another was heard', async () => {
+test('a closed subscription is reopened, and nothing is missed while another Sentinel stays subscribed', async () => {
   const [one, two] = [await startSentinel(), await startSentinel()];
   const { signals, next } = await keeping(sentinel(one.port, 1), sentinel(two.port, 2));
   await expect.poll(() => one.asked() + two.asked()).toBe(2);
@@ -91,7 +91,7 @@ test('one that ends the connection is listened to again, and has missed nothing 
   ]);
 });
 
-test('when nobody was listened to, what came of it meanwhile is told', async () => {
+test('a master change that happened while no Sentinel was subscribed is reported after reconnecting', async () => {
   const one = await startSentinel();
   const { signals, next } = await keeping(sentinel(one.port, 1));
   await expect.poll(one.asked).toBe(1);
@@ -104,7 +104,7 @@ test('when nobody was listened to, what came of it meanwhile is told', async () 
   ]);
 });
 
-test('one that has moved is listened to at its new place, one that has left no longer', async () => {
+test('a Sentinel that moves is subscribed to at its new address, and a removed one is dropped', async () => {
   const [one, two] = [await startSentinel(), await startSentinel()];
   const { follow, next } = await keeping(sentinel(one.port, 1));
   await expect.poll(one.asked).toBe(1);

@@ -5,15 +5,15 @@ import { three } from '../../../drills/signals.ts';
 const known = { redis: three('redis'), sentinels: new Map([['5f3a', 'sentinel2']]) };
 const read = (channel: string, message: string) => readMessage({ channel, message }, known);
 
-describe('what a Sentinel says', () => {
+describe('interpreting Sentinel messages', () => {
   test.each([
     ['+sdown', 'master paws 10.0.0.1 6379', 'redis1 does not answer'],
     ['+odown', 'master paws 10.0.0.1 6379 #quorum 2/2', 'agreed that redis1 is down (2/2 votes)'],
-  ])('%s of the master is its detection', (channel, message, text) => {
+  ])('%s for the master counts as failure detection', (channel, message, text) => {
     expect(read(channel, message)).toEqual({ kind: 'detected', text });
   });
 
-  test('a replica that is down is no detection', () => {
+  test('a replica going down does not count as failure detection', () => {
     expect(read('+sdown', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379')).toEqual({
       kind: 'note',
       text: 'redis2 does not answer',
@@ -23,11 +23,11 @@ describe('what a Sentinel says', () => {
   test.each([
     ['+promoted-slave', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379', 'redis2 is promoted'],
     ['+switch-master', 'paws 10.0.0.1 6379 10.0.0.2 6379', 'redis2 is master instead of redis1'],
-  ])('%s names who was elected', (channel, message, text) => {
+  ])('%s identifies the newly elected master', (channel, message, text) => {
     expect(read(channel, message)).toEqual({ kind: 'elected', text, leader: 'redis2' });
   });
 
-  test('the update of the configuration names the old master, so it is no election', () => {
+  test('a configuration update is not an election, because it names the old master', () => {
     expect(read('+config-update-from', 'sentinel 5f3a 10.0.0.12 26379 @ paws 10.0.0.1 6379')).toEqual({
       kind: 'note',
       text: 'learned of the failover from sentinel2',
@@ -45,7 +45,7 @@ describe('what a Sentinel says', () => {
     ],
     ['+convert-to-slave', 'slave 10.0.0.1:6379 10.0.0.1 6379 @ paws 10.0.0.2 6379', 'redis1 is made a replica'],
     ['+tilt', '#tilt mode entered', 'in TILT: its clock jumped, it does not act for 30 s'],
-  ])('%s is worth a line', (channel, message, text) => {
+  ])('%s is logged as a note', (channel, message, text) => {
     expect(read(channel, message)).toEqual({ kind: 'note', text });
   });
 
@@ -62,22 +62,19 @@ describe('what a Sentinel says', () => {
     ['+odown', 'master other 10.9.9.9 6379 #quorum 2/2', 'agreed that 10.9.9.9:6379 is down (2/2 votes)'],
     ['+promoted-slave', 'slave x 10.9.9.8 6379 @ other 10.9.9.9 6379', '10.9.9.8:6379 is promoted'],
     ['+switch-master', 'other fd00::9 6379 fd00::8 6379', '[fd00::8]:6379 is master instead of [fd00::9]:6379'],
-  ])(
-    '%s of a master that is not ours is shown with its address, and is no moment of the drill',
-    (channel, message, text) => {
-      expect(read(channel, message)).toEqual({ kind: 'note', text });
-    },
-  );
+  ])('%s for a master outside the stack is only a note that shows its address', (channel, message, text) => {
+    expect(read(channel, message)).toEqual({ kind: 'note', text });
+  });
 });
 
-describe('the same from three Sentinels', () => {
-  test('is told once', () => {
+describe('deduplicating the same message from three Sentinels', () => {
+  test('reports the message only once', () => {
     const isNew = onceForAll();
     const told = ['sentinel1', 'sentinel2', 'sentinel3'].map((name, at) => isNew(name, '+sdown master', at));
     expect(told).toEqual([true, false, false]);
   });
 
-  test('from the one that said it before, or a while later, it is news', () => {
+  test('reports the message again if the same Sentinel repeats it or enough time has passed', () => {
     const isNew = onceForAll();
     expect(isNew('sentinel1', '+sdown master', 0)).toBe(true);
     expect(isNew('sentinel1', '+sdown master', 500)).toBe(true);

@@ -20,7 +20,7 @@ type Recorded = {
 const read = (situation: string) => fixture<Recorded>('sentinel', situation);
 const parse = ({ myId, info, masters }: Recorded) => parseSentinel(myId, info, masters);
 
-test('a Sentinel names its master, its quorum and its timing', () => {
+test("parses a Sentinel's master, quorum and timeouts", () => {
   const claim = parse(read('healthy'));
   expect(claim.myId).toMatch(/^[0-9a-f]{40}$/);
   expect(claim.tilt).toBe(false);
@@ -39,7 +39,7 @@ test('a Sentinel names its master, its quorum and its timing', () => {
   expect(claim.masters[0]?.configEpoch).toBeGreaterThanOrEqual(0);
 });
 
-test('a replica that is down is so by its flags', () => {
+test('a replica is recognized as down from its flags', () => {
   const replicas = parsePeers(read('replica-down').replicas);
   expect(replicas).toHaveLength(2);
   expect(replicas.filter((peer) => peer.sdown)).toEqual([
@@ -48,7 +48,7 @@ test('a replica that is down is so by its flags', () => {
   expect(parsePeers(read('replica-down').sentinels)).toHaveLength(2);
 });
 
-test('maps, as RESP3 has them, read the same as flat lists', () => {
+test('RESP3 maps parse the same as flat lists', () => {
   const flat = read('healthy');
   const maps = read('healthy-resp3');
   expect(parse(maps)).toEqual(parse(flat));
@@ -68,26 +68,26 @@ test('maps, as RESP3 has them, read the same as flat lists', () => {
   ).toEqual([{ address: '10.0.0.1:1', flags: ['slave'], sdown: false }]);
 });
 
-test('a master that all agree is down is o_down', () => {
+test('parses the o_down flag of a master', () => {
   expect(parse(read('odown')).masters).toMatchObject([{ sdown: true, odown: true, quorum: 1 }]);
 });
 
-test('a Sentinel that distrusts its clock is in TILT', () => {
+test('parses TILT mode', () => {
   expect(parse(read('tilt')).tilt).toBe(true);
 });
 
-test('CKQUORUM is an answer either way', () => {
+test('both a success and an error from CKQUORUM are valid results', () => {
   expect(parseUsable('OK 3 usable Sentinels. Quorum and failover authorization can be reached')?.ok).toBe(true);
   const no = new Error('NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum');
   expect(parseUsable(no)).toEqual({ ok: false, text: no.message });
   expect(parseUsable(undefined)).toBeNull();
 });
 
-test('a Redis that is no Sentinel is garbage', () => {
+test('a Redis server that is not a Sentinel is rejected as an invalid response', () => {
   expect(() => parseSentinel('', '# Sentinel\r\n', [], 'redis1')).toThrow(/a Redis, but not a Sentinel/);
 });
 
-/** A Sentinel of the recording; counts what it is asked. */
+/** Starts a fake Sentinel that serves the recorded replies and logs the commands it receives. */
 async function serve(recorded: () => Recorded) {
   const asked: string[] = [];
   const redis = await startRedis((command) => {
@@ -108,7 +108,7 @@ async function serve(recorded: () => Recorded) {
   return { redis, asked };
 }
 
-test('everything comes in one round trip once the master is known', async () => {
+test('a poll takes one round trip once the master is known', async () => {
   const { redis, asked } = await serve(() => read('replica-down'));
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
   const first = await probe.ask();
@@ -124,7 +124,7 @@ test('everything comes in one round trip once the master is known', async () => 
   probe.close();
 });
 
-test('a master that is new is looked at in the same ask', async () => {
+test('the details of a new master are fetched in the same poll', async () => {
   const recorded = read('replica-down');
   let current: Recorded = { ...recorded, masters: [] };
   const { redis } = await serve(() => current);
@@ -139,7 +139,7 @@ test('a master that is new is looked at in the same ask', async () => {
   probe.close();
 });
 
-test('a Sentinel that could not fail over is asked again at once whether it can now', async () => {
+test('a failed quorum check is repeated on the next poll', async () => {
   const recorded = read('replica-down');
   let current: Recorded = { ...recorded, ckquorum: { error: 'NOQUORUM 1 usable Sentinels.' } };
   const { redis, asked } = await serve(() => current);
@@ -152,7 +152,7 @@ test('a Sentinel that could not fail over is asked again at once whether it can 
   probe.close();
 });
 
-test('a Sentinel that wants a password is unauthorized', async () => {
+test('a Sentinel that requires a password is reported as unauthorized', async () => {
   const redis = await startRedis(() => new Error('NOAUTH Authentication required.'));
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
   await expect(probe.ask()).rejects.toMatchObject({ kind: 'unauthorized' });

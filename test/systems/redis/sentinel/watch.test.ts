@@ -12,7 +12,7 @@ const sentinel = (port: number, n: number): Access => ({
   member: { name: `sentinel${n}`, system: 'sentinel', container: `sentinel${n}`, aliases: [] },
 });
 
-/** A Sentinel whose every listener hears what `say` says. */
+/** Starts a fake Sentinel whose `say` method publishes a message to all subscribers. */
 async function startSentinel(id: string) {
   const listeners = new Map<number, (reply: Reply) => void>();
   const server = await startRedis(([name, first], nth, push) => {
@@ -41,7 +41,7 @@ async function listening(...sentinels: readonly Access[]) {
   return { ...heard, close };
 }
 
-test('a failover as two Sentinels tell it: each thing once, with who said it first', async () => {
+test('each failover step from two Sentinels is reported once and attributed to the first sender', async () => {
   const [one, two] = [await startSentinel('aaaa'), await startSentinel('bbbb')];
   const { lines, next, signals } = await listening(sentinel(one.port, 1), sentinel(two.port, 2));
   one.say('+sdown', 'master paws 10.0.0.1 6379');
@@ -63,7 +63,7 @@ test('a failover as two Sentinels tell it: each thing once, with who said it fir
   expect(signals.map(({ leader }) => leader)).toEqual([undefined, undefined, 'redis3', 'redis3']);
 });
 
-test('a Sentinel that goes away is listened to again, and that something may be missing is said', async () => {
+test('a lost subscription is reopened, with a note that events may be missing', async () => {
   const one = await startSentinel('aaaa');
   const { next, signals } = await listening(sentinel(one.port, 1));
   one.drop();
@@ -74,7 +74,7 @@ test('a Sentinel that goes away is listened to again, and that something may be 
   expect(signals).toHaveLength(3);
 });
 
-test('one that is down, and one that says nothing, hold nobody up', async () => {
+test('a Sentinel that is down or unresponsive does not block startup', async () => {
   const one = await startSentinel('aaaa');
   const silent = await startServer(() => undefined);
   let late = false;
@@ -90,7 +90,7 @@ test('one that is down, and one that says nothing, hold nobody up', async () => 
   ]);
 });
 
-test('after close nothing is told and nothing stays open', async () => {
+test('after close, no events are emitted and no connections stay open', async () => {
   const one = await startSentinel('aaaa');
   const { close, signals } = await listening(sentinel(one.port, 1));
   expect(one.open()).toBe(1);
